@@ -20,7 +20,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Check a cluster that Strimzi runs", "ottla adopt my-cluster --namespace kafka --check"),
     ("Check the file of one node of Apache Kafka", "ottla adopt --check --config server.properties"),
     ("Check its running cluster too", "ottla adopt --check --config server.properties --bootstrap-server kafka:9092"),
-    ("Print the definitions that are safe beside the installed Strimzi", "ottla adopt --definitions"),
+    ("Print the definitions for an installation or an upgrade", "ottla adopt --definitions"),
     ("Prepare the return to Strimzi's definitions", "ottla adopt --rewrite"),
 ];
 
@@ -37,7 +37,7 @@ pub(crate) struct Arguments {
     /// List the changes and obstacles, and fail if there is an obstacle. Nothing is changed.
     #[arg(long, required_unless_present_any = ["definitions", "rewrite"])]
     check: bool,
-    /// Print Ottla's CustomResourceDefinitions as YAML, with the stored version of the installed Strimzi. Nothing is changed.
+    /// Print Ottla's CustomResourceDefinitions as YAML, with the stored version that this Kubernetes cluster needs. Nothing is changed.
     #[arg(long, conflicts_with_all = ["kafka", "namespace", "check", "config", "rewrite", "format"])]
     definitions: bool,
     /// Store the resources of all namespaces in Strimzi's API version, so that its definitions can be applied again. No spec is changed.

@@ -141,6 +141,14 @@ fn inspect(helm: &Path, chart: &Path) -> Result<()> {
             "with {values} the chart must fail with \"{named}\""
         );
     }
+    let old_strimzi =
+        ["--api-versions", "core.strimzi.io/v1beta2", "--api-versions", "kafka.strimzi.io/v1alpha1/Kafka"];
+    let refusal = render(helm, chart, &old_strimzi[..2]).err();
+    ensure!(
+        refusal.is_some_and(|why| format!("{why:#}").contains("ottla adopt --definitions")),
+        "beside the definitions of Strimzi before 1.0 the chart must fail"
+    );
+    render(helm, chart, &old_strimzi)?;
     let read_only =
         render(helm, chart, &["--set", "console.enabled=true,console.readOnly=true", "-s", "templates/console.yaml"])?;
     ensure!(!read_only.contains("patch"), "a console that is read-only may patch objects");

@@ -1,4 +1,4 @@
-//! The CustomResourceDefinitions beside Strimzi: chooses their stored version, and prepares the return to Strimzi's own.
+//! The CustomResourceDefinitions for any Kubernetes cluster: chooses their stored version, and prepares the return to Strimzi's own.
 //!
 //! docs/internals/design/lifecycle.md explains why the stored version must stay Strimzi's.
 
@@ -24,10 +24,10 @@ const ATTEMPTS_MAX: usize = 5;
 /// The installed definitions of the shared kinds and of StrimziPodSet.
 pub(super) struct Installed(Vec<Value>);
 
-/// Prints the definitions with Strimzi's stored version. If that is not the default, a policy that guards it comes first.
+/// Prints the definitions with the version that is stored already. If Strimzi depends on that, a policy that guards it comes first.
 pub(super) fn print() -> Result<()> {
     let installed = Installed::announce()?;
-    let is_guarded = installed.is_old();
+    let is_guarded = installed.is_old() && !installed.is_strimzi_gone();
     let mut documents = Vec::from_iter(is_guarded.then(|| include_str!("guard.yaml").to_owned()));
     documents.extend(Kind::ALL.map(|kind| kind.to_yaml_storing(installed.safe_version(kind))));
     print_line(documents.join("---\n").trim_end());
@@ -37,6 +37,11 @@ pub(super) fn print() -> Result<()> {
 /// Removes every trace of other versions than the stored one from the resources and the definitions' statuses.
 pub(super) fn rewrite() -> Result<()> {
     let installed = Installed::announce()?;
+    ensure!(
+        !installed.0.is_empty(),
+        "no definition of Strimzi or Ottla is installed in kubectl's context\nhint: select Strimzi's cluster with \
+         `kubectl config use-context`"
+    );
     let kinds = Vec::from_iter(shared_kinds().filter(|kind| !installed.get(&name(*kind)).is_null()));
     for &kind in &kinds {
         let definition = installed.get(&name(kind));
@@ -90,16 +95,11 @@ impl Installed {
         ))
     }
 
-    /// Reads the definitions, and prints kubectl's context with the chosen version. Fails if there are none, as in a wrong context.
+    /// Reads the definitions, and prints kubectl's context with the chosen version.
     fn announce() -> Result<Installed> {
         // Unlike `config current-context`, this also succeeds in a pod, which has no context.
         let context = KUBECTL.run(&["config", "view", "--output=jsonpath={.current-context}"])?;
         let installed = Installed::observe()?;
-        ensure!(
-            !installed.0.is_empty(),
-            "no definition of Strimzi or Ottla is installed in kubectl's context {context:?}\nhint: select Strimzi's cluster with \
-             `kubectl config use-context`. Without Strimzi, use the chart's definitions"
-        );
         let version = if installed.is_old() { OLD_VERSION } else { STORED_VERSION };
         print_error(&format!("kubectl's context is {context:?}; the version to store is {version}"));
         Ok(installed)
@@ -107,6 +107,12 @@ impl Installed {
 
     fn is_old(&self) -> bool {
         shared_kinds().any(|kind| self.safe_version(kind) == OLD_VERSION)
+    }
+
+    /// Returns whether a Strimzi before 1.0 has been cleaned up. It would have the definition of StrimziPodSet beside that of Kafka.
+    fn is_strimzi_gone(&self) -> bool {
+        let kafkas = self.get(&name(Kind::Kafka));
+        self.get(POD_SETS).is_null() && is_ours(kafkas) && has_stored(kafkas, OLD_VERSION)
     }
 
     /// Returns a definition, or null if it is not installed.
@@ -118,6 +124,7 @@ impl Installed {
     fn safe_version(&self, kind: Kind) -> &'static str {
         let definition = self.get(&name(kind));
         let is_old = match self.get(POD_SETS) {
+            Value::Null if self.is_strimzi_gone() => stored(definition)["name"] == OLD_VERSION,
             // Strimzi's topic and user operators can be installed alone.
             Value::Null => has_stored(definition, OLD_VERSION),
             pod_sets => [pod_sets, definition].into_iter().any(|one| stored(one)["name"] == OLD_VERSION),
@@ -217,6 +224,33 @@ fn elements(list: &Value) -> &[Value] {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_stored_version_changes_only_where_strimzi_needs_that() {
+        let ours = |kind: Kind, version: &str, ever: &[&str]| {
+            let mut definition = kind.definition();
+            for entry in definition["spec"]["versions"].as_array_mut().unwrap() {
+                entry["storage"] = json!(entry["name"] == version);
+            }
+            definition["status"] = json!({"storedVersions": ever});
+            definition
+        };
+        let both = |version, ever| [Kind::Kafka, Kind::KafkaUser].map(|kind| ours(kind, version, ever)).to_vec();
+        let pod_sets =
+            json!({"metadata": {"name": POD_SETS}, "spec": {"versions": [{"name": "v1beta2", "storage": true}]}});
+        let mixed: &[&str] = &["v1beta2", "v1"];
+        for (installed, version, is_gone) in [
+            (Vec::new(), "v1", false),
+            (both("v1", &["v1"]), "v1", false),
+            ([both("v1", mixed), vec![pod_sets]].concat(), "v1beta2", false),
+            (vec![ours(Kind::KafkaUser, "v1", mixed)], "v1beta2", false),
+            (both("v1beta2", &["v1beta2"]), "v1beta2", true),
+            (both("v1", mixed), "v1", true),
+        ] {
+            let installed = Installed(installed);
+            assert_eq!((installed.safe_version(Kind::KafkaUser), installed.is_strimzi_gone()), (version, is_gone));
+        }
+    }
 
     #[test]
     fn only_strimzis_definitions_that_store_v1beta2_are_an_obstacle() {

@@ -94,7 +94,8 @@ const DIFFERENCES: &[Difference] = &[
         "topics and users",
         |cluster| cluster.spec.entity_operator.is_some(),
         "The operator serves them, without an entity operator pod. A KafkaTopic has no finalizer: its topic is \
-         deleted a few seconds after it.",
+         deleted a few seconds after it. Retention and denials that a resource omits stay. Without \
+         spec.kafka.authorization, a KafkaUser with ACLs also loses a password that it has: remove the ACLs to keep it.",
     ),
     (
         "Cruise Control",

@@ -25,11 +25,8 @@ const PROBE_LONGEST: Duration = Duration::from_secs(30);
 const SECURITY_CONSTRAINTS: &str = "security.openshift.io";
 /// The version that Strimzi stores before 1.0.
 const OLD_VERSION: &str = "v1beta2";
-/// With a field manager of its own, this conflicts with Strimzi's CRDs instead of replacing them.
-const INSTALL: &str = "kubectl apply --server-side --field-manager=ottla --filename charts/ottla/crds/";
-const UPGRADE: &str = "kubectl apply --server-side --force-conflicts --filename charts/ottla/crds/";
-/// Unlike [`UPGRADE`], this keeps the stored version of a Strimzi that is installed.
-const REPLACE: &str = "ottla adopt --definitions | kubectl apply --server-side --force-conflicts --filename -";
+/// Unlike the chart's files, this keeps the stored version of a Strimzi that is installed.
+const APPLY: &str = "ottla adopt --definitions | kubectl apply --server-side --force-conflicts --filename -";
 
 /// Waits until the custom resources can be watched and written without loss.
 pub(crate) async fn definitions(client: &Client) {
@@ -49,9 +46,8 @@ pub(crate) async fn definitions(client: &Client) {
     for kind in Kind::REQUIRED {
         if let Some(other) = other_release(client, kind).await {
             let ours = env!("CARGO_PKG_VERSION");
-            let command = if has_old_strimzi(client).await { REPLACE } else { UPGRADE };
             tracing::warn!(
-                "the CRD of {} is {other}, but the operator is release {ours}; fields that the CRD lacks are dropped. Replace it: {command}",
+                "the CRD of {} is {other}, but the operator is release {ours}; fields that the CRD lacks are dropped. Replace it: {APPLY}",
                 kind.name()
             );
         }
@@ -59,7 +55,7 @@ pub(crate) async fn definitions(client: &Client) {
     if endangers_strimzi(client).await {
         tracing::warn!(
             "resources are stored as {STORED_VERSION} beside a Strimzi before 1.0, so applying its CRDs would drop fields or fail. \
-             Run `{REPLACE}`, and then `ottla adopt --rewrite`. If Strimzi is gone for good, follow \"Cleaning up after Strimzi\" \
+             Run `{APPLY}`, and then `ottla adopt --rewrite`. If Strimzi is gone for good, follow \"Cleaning up after Strimzi\" \
              in docs/migrate/from-strimzi.md instead"
         );
     }
@@ -105,10 +101,10 @@ async fn watch_blocker(client: &Client) -> kube::Result<Option<String>> {
     let versions: Vec<String> = versions.map(|version| version.version).collect();
     let missing = missing.join(", ");
     Ok(Some(match versions.is_empty() {
-        true => format!("the CRDs of {missing} are not installed. Install them: {INSTALL}"),
+        true => format!("the CRDs of {missing} are not installed. Install them: {APPLY}"),
         false => format!(
             "the installed CRDs are incomplete, or from an older Strimzi release. They serve {}, and {missing} in version \
-             {STORED_VERSION} is needed. Replace them, which keeps all resources: {REPLACE}",
+             {STORED_VERSION} is needed. Replace them, which keeps all resources: {APPLY}",
             versions.join(", ")
         ),
     }))
@@ -131,7 +127,7 @@ async fn lossy_definition(client: &Client) -> kube::Result<Option<String>> {
         if is_lossy {
             return Ok(Some(format!(
                 "the CRD of {} is Strimzi's and stores {OLD_VERSION}, so writes in version {STORED_VERSION} would drop fields of \
-                 resources. Replace the CRDs, which keeps all resources: {REPLACE}",
+                 resources. Replace the CRDs, which keeps all resources: {APPLY}",
                 kind.name()
             )));
         }
@@ -246,7 +242,7 @@ mod tests {
         assert!(none.contains("Kafka, KafkaNodePool, KafkaTopic, KafkaUser are not installed"), "{none}");
         let old =
             watch_blocker(&server(json!([group(GROUP, &["v1beta2", "v1alpha1"])]), &[]).await).await.unwrap().unwrap();
-        assert!(old.contains("serve v1beta2, v1alpha1") && old.contains(REPLACE), "{old}");
+        assert!(old.contains("serve v1beta2, v1alpha1") && old.contains(APPLY), "{old}");
     }
 
     #[tokio::test]
@@ -260,7 +256,7 @@ mod tests {
             json!({"metadata": {}, "spec": {"versions": versions}})
         };
         let message = blocker(StatusCode::OK, strimzis("v1beta2")).await.unwrap().unwrap();
-        assert!(message.contains("would drop fields") && message.contains(REPLACE), "{message}");
+        assert!(message.contains("would drop fields") && message.contains(APPLY), "{message}");
         assert_eq!(blocker(StatusCode::OK, strimzis("v1")).await.unwrap(), None);
 
         let mut ours = Kind::KafkaUser.definition();

@@ -103,10 +103,10 @@ fn a_rewrite_survives_concurrent_changes_and_deletions() {
 }
 
 #[test]
-fn the_commands_fail_without_definitions_and_with_options_that_they_would_ignore() {
+fn a_rewrite_needs_definitions_and_both_commands_refuse_options_that_they_would_ignore() {
     let trial = Trial::without_strimzi("beside-nothing", "v1");
+    assert!(trial.shell("ottla adopt --rewrite").unwrap_err().contains("is installed in kubectl's context"));
     for command in ["ottla adopt --definitions", "ottla adopt --rewrite"] {
-        assert!(trial.shell(command).unwrap_err().contains("is installed in kubectl's context"));
         for option in ["--cluster a", "--command-config a", "--output json"] {
             assert!(trial.shell(&format!("{command} {option}")).unwrap_err().contains("cannot be"), "{option}");
         }
@@ -124,26 +124,22 @@ fn the_clean_up_spares_pod_sets_and_allows_ordinary_upgrades() {
     trial.shell(&format!("kubectl delete strimzipodsets.core.strimzi.io a --namespace {}", trial.namespace)).unwrap();
 
     trial.follow_guide("left=");
-    // The operator and the chart's notes recognize Strimzi by this.
+    // The operator and the chart recognize Strimzi by this.
     eventually("Strimzi's group is gone", || trial.shell("kubectl get --raw /apis/core.strimzi.io/v1beta2").is_err());
+    trial.follow_guide("ottla adopt --definitions");
+    assert_eq!(trial.stored_versions(), "v1beta2");
     eventually("the guard is gone", || trial.apply_defaults("").is_ok());
     assert_eq!(trial.specs(), specs("v1beta2"));
 }
 
 #[test]
-fn a_first_installation_conflicts_with_strimzi_and_can_be_upgraded() {
-    let trial = Trial::new("beside-first", STRIMZI_0_51);
-    let install = commands("deploy/README.md", "kubectl apply --server-side");
-    let install = install.split_once("charts/ottla/crds/").unwrap().0;
-    assert!(trial.shell(&format!("{install} - < crds/kafkausers.yaml")).unwrap_err().contains("conflict"));
-    assert_eq!(trial.stored_versions(), "v1beta2");
-
-    // This stands for an earlier release of a definition that is not installed yet.
-    trial.shell(&format!("sed 's/served: true/served: false/' crds/kafkatopics.yaml | {install} -")).unwrap();
-    let upgrade = commands("docs/run/upgrades.md", "helm pull");
-    let upgrade = upgrade.lines().find_map(|line| line.strip_suffix("chart/ottla/crds/")).unwrap();
-    let upgraded = trial.shell(&format!("{upgrade} - --output yaml < crds/kafkatopics.yaml")).unwrap();
-    assert!(upgraded.contains("served: true") && !upgraded.contains("served: false"));
+fn one_command_installs_and_upgrades_the_definitions_without_strimzi() {
+    let trial = Trial::without_strimzi("beside-first", "v1");
+    for (page, start) in [("deploy/README.md", "ottla adopt"), ("docs/run/upgrades.md", "helm pull")] {
+        let block = commands(page, start);
+        trial.shell(block.lines().find(|line| line.starts_with("ottla adopt --definitions")).unwrap()).unwrap();
+        assert_eq!(trial.stored_versions(), "v1");
+    }
 }
 
 #[test]
