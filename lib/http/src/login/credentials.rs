@@ -31,7 +31,17 @@ impl Credentials {
     /// Returns a request's credentials, or `None` if it acts as the server itself. A header takes precedence over a
     /// certificate, which may be that of a replica or a proxy.
     pub(super) fn of(request: &Request, settings: &LoginSettings) -> Result<Option<Credentials>, LoginFailure> {
-        let Some(callers) = &settings.callers else { return Ok(None) };
+        let (scheme, value) = request.header(AUTHORIZATION).and_then(|text| text.split_once(' ')).unwrap_or_default();
+        let (scheme, value) = (scheme.to_ascii_lowercase(), value.trim());
+        if !settings.is_required()
+            || settings.admin_token.as_ref().is_some_and(|token| has_token(&scheme, value, token))
+        {
+            return Ok(None);
+        }
+        let Some(callers) = &settings.callers else {
+            let why = "this server accepts only its admin token; ask its owner to set up a method of login";
+            return Err(LoginFailure::Refused(why.to_owned()));
+        };
         let refused = |why: &str| {
             let methods = [
                 (callers.has_basic, "a Kafka user's name and password (Basic)"),
@@ -49,11 +59,7 @@ impl Credentials {
             let user = user.ok_or_else(|| refused("no mapping rule matches the subject of the certificate"))?;
             return Ok(Some(Credentials::Certificate { user }));
         }
-        let (scheme, value) = request.header(AUTHORIZATION).and_then(|text| text.split_once(' ')).unwrap_or_default();
-        let value = value.trim();
-        let is_admin = |token: &Secret| verify_slices_are_equal(token.reveal().as_bytes(), value.as_bytes()).is_ok();
-        let credentials = match scheme.to_ascii_lowercase().as_str() {
-            "bearer" if settings.admin_token.as_ref().is_some_and(is_admin) => return Ok(None),
+        let credentials = match scheme.as_str() {
             "bearer" if callers.has_bearer => Some(Credentials::Bearer(Secret::new(value))),
             "basic" if callers.has_basic => {
                 decode(value).map(|[user, password]| Credentials::Password { user, password: Secret::new(password) })
@@ -100,6 +106,16 @@ pub(super) fn delegation_header(user: &str, id: &str, password: &Secret) -> Head
     let mut header = HeaderValue::try_from(format!("{DELEGATION} {encoded}")).expect("base64 is valid in a header");
     header.set_sensitive(true);
     header
+}
+
+/// Returns whether a header has a token. Clients that know only passwords send it as one, with any name.
+fn has_token(scheme: &str, value: &str, token: &Secret) -> bool {
+    let is_token = |text: &str| verify_slices_are_equal(token.reveal().as_bytes(), text.as_bytes()).is_ok();
+    match scheme {
+        "bearer" => is_token(value),
+        "basic" => decode(value).is_some_and(|[_, password]| is_token(&password)),
+        _ => false,
+    }
 }
 
 /// Decodes fields that are separated by colons. Control characters are refused, because they separate the fields of SASL.

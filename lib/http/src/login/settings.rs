@@ -12,7 +12,7 @@ const METHODS: &str = "none, or a list of basic, bearer and mtls";
 /// The login settings of a server. The default accepts every request as the server's own.
 #[derive(Clone, Debug, Default)]
 pub struct LoginSettings {
-    /// A bearer token with which a caller acts as the server itself.
+    /// A token with which a caller acts as the server itself. Without a method of login, all others are refused.
     pub admin_token: Option<Secret>,
     pub(super) callers: Option<Callers>,
 }
@@ -58,7 +58,14 @@ impl LoginSettings {
 
     /// Returns whether callers must log in.
     pub fn is_required(&self) -> bool {
-        self.callers.is_some()
+        self.callers.is_some() || self.admin_token.is_some()
+    }
+
+    /// Returns whether every caller would act with a login of the server, whose client properties are `kafka`.
+    pub fn lends_login(&self, kafka: &Properties) -> bool {
+        let protocol = kafka.get("security.protocol").unwrap_or_default().trim().to_ascii_uppercase();
+        let has_certificate = protocol == "SSL" && kafka.iter().any(|(key, _)| key.starts_with("ssl.keystore."));
+        !self.is_required() && (protocol.starts_with("SASL") || has_certificate)
     }
 
     /// Returns whether the listener must ask for client certificates. They should be optional in the handshake, because
@@ -69,12 +76,9 @@ impl LoginSettings {
 
     /// Returns the values of `WWW-Authenticate`.
     pub(super) fn challenges(&self) -> impl Iterator<Item = &'static str> {
-        let schemes = self.callers.iter().flat_map(|callers| {
-            [
-                (callers.has_basic, "Basic realm=\"kafka\", charset=\"UTF-8\""),
-                (callers.has_bearer, "Bearer realm=\"kafka\""),
-            ]
-        });
-        schemes.filter_map(|(is_enabled, challenge)| is_enabled.then_some(challenge))
+        let has_basic = self.callers.as_ref().is_some_and(|callers| callers.has_basic);
+        let has_bearer = self.callers.as_ref().is_none_or(|callers| callers.has_bearer);
+        let schemes = [(has_basic, "Basic realm=\"kafka\", charset=\"UTF-8\""), (has_bearer, "Bearer realm=\"kafka\"")];
+        schemes.into_iter().filter_map(|(is_enabled, challenge)| is_enabled.then_some(challenge))
     }
 }

@@ -57,3 +57,13 @@ async fn a_session_is_not_used_twenty_seconds_after_its_last_check() {
         assert_eq!(logins.recent(Fingerprint::default()).is_some(), is_used);
     }
 }
+
+#[test]
+fn without_a_method_only_the_admin_token_is_accepted() {
+    let settings = LoginSettings { admin_token: Some(ottla_client::Secret::new("token")), callers: None };
+    let [mut nobody, mut bearer] = [(); 2].map(|()| request(1, ""));
+    nobody.headers.clear();
+    bearer.headers.insert(AUTHORIZATION, HeaderValue::from_static("Bearer token"));
+    let requests = [nobody, request(1, "alice:other"), request(1, "alice:token"), bearer];
+    assert_eq!(requests.map(|request| Credentials::of(&request, &settings) == Ok(None)), [false, false, true, true]);
+}
