@@ -142,11 +142,12 @@ labelsExclusionPattern: ""
 # Prefixes of the labels and annotations that your webhooks read when a pod is created, such as `consul.hashicorp.com/`.
 # A change of such a key restarts the pods. Those of Istio, Linkerd, Vault, OpenTelemetry, EKS and Azure are built in.
 restartKeyPrefixes: []
-# Whether the operator creates NetworkPolicies and PodDisruptionBudgets for clusters.
+# Whether NetworkPolicies protect clusters, workers, bridges, registries and the operator (docs/reference/network.md).
 generateNetworkPolicy: true
+# Whether the operator creates PodDisruptionBudgets.
 generatePodDisruptionBudget: true
-# If not empty, the generated NetworkPolicies admit only these namespaces to the metrics of brokers, workers and the operator,
-# and to the workers' JMX. For the operator, `operatorNetworkPolicy` takes precedence.
+# The only namespaces that may read metrics, and use the workers' JMX. List that of your Prometheus, such as [monitoring].
+# If it is empty, a pod admits its own namespace and the operator's, or everybody if its resource has a metricsConfig.
 metricsNamespaces: []
 
 leaderElection:
@@ -234,7 +235,7 @@ podDisruptionBudget:
   maxUnavailable: null
   unhealthyPodEvictionPolicy: IfHealthyBudget
 
-# If enabled, only the peers in `metricsFrom` can reach the operator; none if it is empty.
+# If enabled, this replaces `metricsNamespaces` for the operator: only the peers in `metricsFrom` can reach it; none if it is empty.
 operatorNetworkPolicy:
   enabled: false
   metricsFrom: []
@@ -249,6 +250,7 @@ metricsService:
   annotations: {}
 
 # PodMonitors for brokers, workers, bridges, registries and the operator. `auto` creates them if the Prometheus Operator's CRD exists.
+# Prometheus gets through only if `metricsNamespaces` lists its namespace.
 # Turn them off if you have your own: pods that are scraped twice count twice in dashboards.
 podMonitors:
   enabled: auto

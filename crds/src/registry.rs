@@ -78,7 +78,7 @@ pub struct RegistryHttp {
     pub port: Option<i64>,
     /// serves HTTPS
     pub tls: Option<RegistryTls>,
-    /// makes callers log in; their ACLs on topics then apply to schemas
+    /// how callers log in; their ACLs on topics then apply to schemas. By default they must log in if the Kafka's clients must
     pub authentication: Option<RegistryAuthentication>,
     /// who may connect, as in Kubernetes; everybody when absent
     pub network_policy_peers: Option<Vec<Peer>>,
@@ -103,7 +103,7 @@ pub struct RegistryTls {
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RegistryAuthentication {
-    /// passwords, access tokens or client certificates, which the brokers check
+    /// passwords, access tokens or client certificates, which the brokers check; none admits everybody
     #[schemars(required)]
     pub type_: Option<RegistryAuthenticationType>,
     /// accepts passwords and tokens without TLS
@@ -117,6 +117,7 @@ pub enum RegistryAuthenticationType {
     Basic,
     Bearer,
     Mtls,
+    None,
 }
 
 /// The value of [`SchemaRegistrySpec::template`].

@@ -152,7 +152,26 @@ fn inspect(helm: &Path, chart: &Path) -> Result<()> {
     let read_only =
         render(helm, chart, &["--set", "console.enabled=true,console.readOnly=true", "-s", "templates/console.yaml"])?;
     ensure!(!read_only.contains("patch"), "a console that is read-only may patch objects");
+    inspect_scrapers(helm, chart)?;
     inspect_monitoring(helm, chart)
+}
+
+/// Checks who may read the metrics of the operator and the console.
+fn inspect_scrapers(helm: &Path, chart: &Path) -> Result<()> {
+    for (values, namespace, expected) in [
+        ("replicas=1", NAMESPACE, 2),
+        ("metricsNamespaces={monitoring}", "monitoring", 2),
+        ("operatorNetworkPolicy.enabled=true", NAMESPACE, 1),
+        ("generateNetworkPolicy=false", NAMESPACE, 0),
+    ] {
+        let text = render(helm, chart, &["--set", &format!("console.enabled=true,{values}")])?;
+        let found = text.matches(&format!("metadata.name, operator: In, values: [\"{namespace}\"]")).count();
+        ensure!(
+            found == expected,
+            "with {values}, {expected} policies must admit {namespace} to metrics, and {found} do"
+        );
+    }
+    Ok(())
 }
 
 /// Checks in which namespaces the PodMonitors and the alerts end up.
@@ -191,7 +210,8 @@ pub fn plain(helm: &Path, chart: &Path) -> Result<[Derived; 3]> {
     let templates = "templates/pod-monitors.yaml";
     let only = ["--api-versions", MONITORING_KINDS, "--show-only", templates, "--show-only", "templates/alerts.yaml"];
     let monitoring = format!(
-        "# PodMonitors and alerts for the Prometheus Operator. Rendered from charts/ottla by `cargo xtask chart`: change it there.\n{}",
+        "# PodMonitors and alerts for the Prometheus Operator. Rendered from charts/ottla by `cargo xtask chart`: change it there.\n\
+         # NetworkPolicies must admit your Prometheus: see docs/reference/network.md.\n{}",
         render(helm, chart, &only)?
     );
     let text = format!(

@@ -10,6 +10,13 @@ After `helm upgrade --reuse-values` from a release without these values, `enable
 {{- if or (eq $enabled "true") (and (eq $enabled "auto") $isDefined) }}true{{ end }}
 {{- end }}
 
+{{/* The NetworkPolicy peer that may read the metrics of the operator and the console. */}}
+{{- define "ottla.scrapers" -}}
+- namespaceSelector:
+    matchExpressions:
+      - {key: kubernetes.io/metadata.name, operator: In, values: {{ .Values.metricsNamespaces | default (list .Release.Namespace) | toJson }}}
+{{- end }}
+
 {{/* The usual labels, overridden by others. Given a list of the root and those labels. */}}
 {{- define "ottla.labelsWith" -}}
 {{- mergeOverwrite (include "ottla.labels" (index . 0) | fromYaml) (index . 1 | default dict) | toYaml }}

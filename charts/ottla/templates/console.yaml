@@ -138,10 +138,14 @@ spec:
       {{- include "ottla.console.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Probes and metrics, as on brokers. `kubectl port-forward` is not subject to this policy.
+    # The metrics. The kubelet's probes and `kubectl port-forward` are not subject to this policy.
     - ports:
         - port: 8081
           protocol: TCP
+      {{- if .Values.generateNetworkPolicy }}
+      from:
+        {{- include "ottla.scrapers" . | nindent 8 }}
+      {{- end }}
     {{- with $values.allowFrom }}
     - ports:
         - port: 8080

@@ -1,4 +1,5 @@
-{{- if .Values.operatorNetworkPolicy.enabled }}
+{{- $own := ternary .Values.operatorNetworkPolicy dict (not (empty .Values.operatorNetworkPolicy.enabled)) }}
+{{- if or $own .Values.generateNetworkPolicy }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -10,21 +11,26 @@ spec:
   podSelector:
     matchLabels:
       {{- include "ottla.selector" . | nindent 6 }}
-  policyTypes: [Ingress{{ if .Values.operatorNetworkPolicy.egress }}, Egress{{ end }}]
-  {{- with .Values.operatorNetworkPolicy.egress }}
+  policyTypes: [Ingress{{ if $own.egress }}, Egress{{ end }}]
+  {{- with $own.egress }}
   egress:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- if .Values.operatorNetworkPolicy.ingress }}
+  {{- if $own.ingress }}
   ingress:
-    {{- toYaml .Values.operatorNetworkPolicy.ingress | nindent 4 }}
-  {{- else if .Values.operatorNetworkPolicy.metricsFrom }}
+    {{- toYaml $own.ingress | nindent 4 }}
+  {{- else if $own.metricsFrom }}
   ingress:
     - ports:
         - port: http
           protocol: TCP
       from:
-        {{- toYaml .Values.operatorNetworkPolicy.metricsFrom | nindent 8 }}
+        {{- toYaml $own.metricsFrom | nindent 8 }}
+  {{- else if not $own }}
+  # The metrics name the resources of all namespaces. The rule has no ports, so that it also covers those of sidecars.
+  ingress:
+    - from:
+        {{- include "ottla.scrapers" . | nindent 8 }}
   {{- else }}
   # Nobody; the kubelet's probes come from the node and are let in by every network plugin.
   ingress: []

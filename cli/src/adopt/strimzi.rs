@@ -4,6 +4,7 @@ use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, bail, ensure};
 use ottla_connect_plan::adoption::{Candidate, KINDS, kafka_of};
+use ottla_connect_plan::callers;
 use ottla_crds::Kind;
 use ottla_crds::raw::{Kafka, KafkaConnector, KafkaNodePool, WorkerResource};
 use ottla_model::view::Meta;
@@ -61,8 +62,13 @@ pub(super) fn run(name: &str, namespace: &str, segments: &segments::Options, out
     }
     let followers = followers.unwrap_or_default();
     let differences = list_differences(&kubectl, &kafka, &version.unwrap_or_default(), kinds);
-    for follower in followers.iter().filter(|follower| follower.annotation(ADOPT).is_none()) {
+    for follower in &followers {
         let object = format!("{} {}/{}", follower.kind.name(), follower.namespace(), follower.name());
+        let loss = callers::describe_loss(follower).filter(|_| settings.network_policies);
+        warnings.extend(loss.map(|text| json!(["warning", object, text])));
+        if follower.annotation(ADOPT).is_some() {
+            continue;
+        }
         match obstacle(follower) {
             Ok(None) => {}
             Ok(Some(why)) => warnings.push(json!(["warning", object, format!("it would stay with Strimzi: {why}")])),

@@ -201,7 +201,7 @@ pub struct BrokerAddress {
     /// nodeport: external addresses of the Service
     #[serde(rename = "externalIPs")]
     pub external_ips: Option<Vec<String>>,
-    /// replaces perBrokerAnnotationsTemplate for this broker
+    /// replaces perBrokerAnnotationsTemplate for this broker, except for the keys that keep it private
     pub annotations: Option<PlainMap>,
     /// replaces perBrokerLabelsTemplate for this broker
     pub labels: Option<PlainMap>,

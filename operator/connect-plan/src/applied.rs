@@ -113,17 +113,10 @@ pub(crate) fn properties(names: Names<'_>, world: &World) -> Option<ottla_config
     ottla_config::Properties::parse(text).ok()
 }
 
-/// Returns the [`names::WORKER_BROKERS`] of a pod or its template. Those of older operators lack the annotation.
-pub(crate) fn brokers(pod: &Value, names: Names<'_>, world: &World) -> Option<String> {
-    let configured = || properties(names, world)?.remove("bootstrap.servers");
-    Meta::of(pod).annotation(names::WORKER_BROKERS).map(str::to_owned).or_else(configured)
-}
-
 /// Returns whether two values of [`names::WORKER_BROKERS`] are known to name the same cluster.
 pub(crate) fn is_same_cluster(one: &str, other: &str, namespace: &str) -> bool {
     let ((one, first), (other, second)) = (split_fingerprint(one), split_fingerprint(other));
-    (one == other && first.zip(second).is_none_or(|(first, second)| first == second))
-        || Address::new(one, namespace).is_same_cluster(&Address::new(other, namespace))
+    (one, first) == (other, second) || Address::new(one, namespace).is_same_cluster(&Address::new(other, namespace))
 }
 
 fn split_fingerprint(brokers: &str) -> (&str, Option<&str>) {
@@ -140,9 +133,11 @@ fn storage(names: Names<'_>, world: &World) -> Vec<Storage> {
         let Some(group) = Meta::of(pod).annotation(names::WORKER_GROUP) else { continue };
         // Only the group's name can have spaces.
         let mut topics: Vec<String> = group.rsplitn(4, ' ').map(str::to_owned).collect();
-        let (Some(group_id), Some(brokers)) = (topics.pop(), brokers(pod, names, world)) else { continue };
+        let Some((group_id, brokers)) = topics.pop().zip(Meta::of(pod).annotation(names::WORKER_BROKERS)) else {
+            continue;
+        };
         topics.reverse();
-        let storage = Storage { bootstrap_servers: split_fingerprint(&brokers).0.to_owned(), group_id, topics };
+        let storage = Storage { bootstrap_servers: split_fingerprint(brokers).0.to_owned(), group_id, topics };
         if !all.contains(&storage) {
             all.push(storage);
         }

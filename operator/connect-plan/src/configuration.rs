@@ -64,7 +64,10 @@ pub(crate) fn build(
         credentials.files.extend(rest_tls::credentials(workers, secret, references));
     }
     let mut connectors = workers.connectors.clone();
-    connectors.iter_mut().for_each(|connector| credentials.resolve(&mut connector.config, references));
+    for connector in &mut connectors {
+        crate::registry_token::add(&mut connector.config, &workers.namespace, platform, references);
+        credentials.resolve(&mut connector.config, references);
+    }
 
     let templates = &workers.templates;
     let mut value = |variable: &EnvVar| Some((variable.name.clone(), references.variable(variable)?));
@@ -80,16 +83,14 @@ pub(crate) fn build(
     secrets.mounted_secrets().filter(|_| workers.kind.is_mirror()).for_each(|secret| references.follow(secret));
     let inputs = revisions::text(&references.revisions);
 
+    if !workers.kind.is_mirror() {
+        properties::add_secret_provider(&mut properties, platform);
+    }
     let mut files = Keys::from([(names::PROPERTIES_FILE.to_owned(), text(&properties))]);
     let rules = metrics_rules(workers.metrics.as_ref(), workers.runtime, references, findings);
     files.extend(rules.map(|rules| (names::METRICS_FILE.to_owned(), rules)));
     // Workers reload the logging configuration, so that is left out.
     let fingerprint = fingerprint::of_value(&json!([files, references.digest()]));
-    // This provider is left out too, so that the workers of an older operator get it only when they restart anyway.
-    if !workers.kind.is_mirror() {
-        properties::add_secret_provider(&mut properties, platform);
-        files.insert(names::PROPERTIES_FILE.to_owned(), text(&properties));
-    }
     let mut logging = logging::file(&workers.logging, &logging::OF_WORKERS, references, findings);
     if workers.runtime == Runtime::Native {
         logging::warn_of_appenders(&logging, findings);

@@ -59,8 +59,6 @@ pub struct Context {
     pub secrets_delay: Duration,
     /// How the workers read Secrets. Empty for a mirror, whose workers are restarted when a Secret changes.
     pub sources: Sources,
-    /// See [`Api::lacks_secret_provider`](crate::Api::lacks_secret_provider).
-    pub lacks_secret_provider: bool,
     /// See [`Api::shows_plugin_text`](crate::Api::shows_plugin_text).
     pub shows_plugin_text: bool,
     /// The [revision](crate::Api::revision) of the workers. A refused configuration is sent again when it changes.

@@ -76,10 +76,8 @@ pub(crate) fn running_template<'a>(workers: &Workers, world: &'a World) -> Optio
 /// may have taken that group over in the meantime.
 fn may_resume(workers: &Workers, wanted: &Value, set: &Value, world: &World) -> bool {
     let (old, new) = (&set["spec"]["template"], &wanted["spec"]["template"]);
-    let brokers = |template: &Value| applied::brokers(template, workers.names(), world);
-    Meta::of(old).annotation(names::WORKER_GROUP) == Meta::of(new).annotation(names::WORKER_GROUP)
-        && brokers(old) == brokers(new)
-        && roll::decide_stop(workers, old, world).is_none()
+    let is_same = |key: &str| Meta::of(old).annotation(key) == Meta::of(new).annotation(key);
+    is_same(names::WORKER_GROUP) && is_same(names::WORKER_BROKERS) && roll::decide_stop(workers, old, world).is_none()
 }
 
 fn present_template<'a>(workers: &Workers, world: &'a World) -> Option<&'a Value> {

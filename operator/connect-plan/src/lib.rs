@@ -5,9 +5,9 @@
 //!
 //! - [`model`] describes a cluster of workers and a connector, whatever their kind and API version.
 //! - [`validate`] builds the model from a resource, chooses the runtime of a mirror, and finds conflicts.
-//! - [`client`] turns a connection into the settings of Kafka's clients.
-//! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials`, [`rest_tls`] and `configuration` find what
-//!   they read, `image` what they run, `render` and `inspect` their objects, and `roll` and `revisions` the next restart.
+//! - [`client`] turns a connection into the settings of Kafka's clients, and [`callers`] decides who may call an API.
+//! - [`plan`] is the pipeline for workers on one page. [`names`], `references`, `credentials`, `registry_token`, [`rest_tls`] and
+//!   `configuration` find what they read, `image` what they run, `render` and `inspect` their objects, and `roll` and `revisions` the next restart.
 //!   `interim` decides what changes during a build, and `start_list` which connectors may run when workers return.
 //!   `resize` changes CPU and memory in place, and `detached` runs the pods that have templated volumes.
 //!   `trouble`, `status` and `applied` report.
@@ -16,6 +16,7 @@
 //!
 //! `ottla-http-plan` uses the parts that are not specific to workers, starting with [`workload`].
 
+pub mod callers;
 pub mod client;
 pub mod connector;
 pub mod model;
@@ -34,6 +35,7 @@ mod image;
 pub mod inspect;
 mod interim;
 pub mod references;
+mod registry_token;
 mod render;
 mod resize;
 pub mod rest_tls;

@@ -12,6 +12,8 @@ use ottla_model::view::Meta;
 pub const FORCE_REBUILD: &str = "strimzi.io/force-rebuild";
 /// Annotation that users set on a resource: the Secret with the certificate of the REST API.
 pub const REST_TLS_SECRET: &str = "ottla.io/rest-tls-secret";
+/// Annotation that users set on a resource: the namespaces that may call its API.
+pub const CALLER_NAMESPACES: &str = "ottla.io/caller-namespaces";
 /// Annotation that users set on a resource: copy the errors and offsets of plugins, although they may quote a secret.
 pub const SHOW_PLUGIN_TEXT: &str = "ottla.io/show-plugin-text";
 /// Annotation of the build's Job and the workers' ConfigMap: fingerprint of the inputs of the build.
@@ -26,8 +28,6 @@ pub const WORKER_GROUP: &str = "ottla.io/worker-group";
 pub const WORKER_BROKERS: &str = "ottla.io/worker-brokers";
 /// Annotation of pods: the revisions of the Secrets and ConfigMaps that the worker reads only once.
 pub const WORKER_INPUTS: &str = "ottla.io/worker-inputs";
-/// Annotation of pods: present if the worker has the config provider [`SECRET_PROVIDER`].
-pub const WORKER_SECRET_PROVIDER: &str = "ottla.io/worker-secret-provider";
 /// Annotation of pods: present if the worker's REST API has TLS.
 pub const WORKER_REST_TLS: &str = "ottla.io/worker-rest-tls";
 /// Annotation of a pod template with templated volumes: the number of pods that the operator creates from it.
@@ -46,6 +46,9 @@ pub const JMX_PORT_NAME: &str = "jmx";
 pub const PLUGINS_CONTAINER: &str = "plugins";
 /// The name of the init container that waits for the rack.
 pub const RACK_CONTAINER: &str = "kafka-init";
+
+/// The entry of a registry's credentials with the token that may do everything there.
+pub const REGISTRY_TOKEN_FILE: &str = "_operator.token";
 
 /// The mount path of the ConfigMap.
 pub const CONFIG_PATH: &str = "/opt/kafka/custom-config";

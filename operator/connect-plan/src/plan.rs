@@ -81,8 +81,6 @@ pub struct Api {
     pub url: String,
     /// The CAs of its certificate in PEM form, if it has TLS.
     pub authorities: Option<String>,
-    /// True if any worker was started without [`names::SECRET_PROVIDER`].
-    pub lacks_secret_provider: bool,
     /// True if the owner has set [`names::SHOW_PLUGIN_TEXT`].
     pub shows_plugin_text: bool,
     /// The selector of the workers' pods.
@@ -224,7 +222,7 @@ fn decide(
     let image = build.image.map(|image| (image, build.record)).or_else(|| interim::present_image(workers, world));
     let (image, build_record) = image.unwrap_or_default();
     let mut wanted = Wanted { workers, settings, policy, configuration, image, build_record, logins, jmx };
-    let template = render::pod_template(&wanted, world);
+    let template = render::pod_template(&wanted);
     let is_frozen = is_building && !interim::can_start(workers, &wanted.configuration.properties, &template, world);
     if is_frozen || (workers.kind.is_mirror() && !roll::is_complete(workers, &template, world)) {
         // Frozen workers name the files of the previous spec. So do connectors, which are updated after the workers.
@@ -365,10 +363,8 @@ fn api(resource: &WorkerResource, workers: Option<&Workers>, inquiry: &Inquiry<'
     // The last pod restarts last.
     let last = roll::pods(names, world).pop().map(|(_, pod)| pod);
     let marks = [shared::REVISION, names::WORKER_INPUTS].map(|key| Meta::of(last?).annotation(key));
-    let lacks_provider = |pod| Meta::of(pod).annotation(names::WORKER_SECRET_PROVIDER).is_none();
     Some(Api {
         authorities,
-        lacks_secret_provider: roll::pods(names, world).into_iter().any(|(_, pod)| lacks_provider(pod)),
         shows_plugin_text: shared::is_true(resource.annotation(names::SHOW_PLUGIN_TEXT)),
         revision: marks.into_iter().flatten().collect(),
         url,

@@ -65,6 +65,11 @@ impl<'a> References<'a> {
         found
     }
 
+    /// Returns whether a Secret exists and has an entry.
+    pub(crate) fn has_entry(&self, secret: &str, key: &str) -> bool {
+        stored(secret.to_owned(), self.inquiry).contains_key(key)
+    }
+
     /// Returns the text of a ConfigMap's entry.
     pub fn text(&mut self, entry: &ConfigMapEntry, field: &str) -> Option<String> {
         let (object, key) = (ObjectKind::ConfigMap.named(&entry.config_map), &entry.key);

@@ -53,8 +53,7 @@ pub(crate) fn objects(wanted: &Wanted<'_>, template: Value, started: i32) -> Vec
     let jmx = |entries| workers.secret(&workers.names().jmx_secret(), &workers.templates.jmx_secret, entries);
     objects.extend(wanted.jmx.as_ref().map(jmx));
     objects.extend([network::headless_service(workers), network::api_service(workers)]);
-    // Without connector resources, users' own programs call the REST API, and only users know which.
-    if settings.network_policies && workers.manages_connectors {
+    if settings.network_policies {
         objects.extend(wanted.policy.map(|name| network::policy(name, workers, settings)));
     }
     if settings.disruption_budgets {

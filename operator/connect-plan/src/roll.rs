@@ -60,23 +60,15 @@ pub(crate) fn decide_stop(workers: &Workers, template: &Value, world: &World) ->
     if old.iter().any(|pod| detached::is_marked(pod) != detached::is_marked(template)) {
         return Some(Wait::WorkersStopped("templated volumes were turned on or off".to_owned()));
     }
-    let is_stopping = 0 < workers.replicas && set.is_some_and(|set| detached::replicas(set) == 0);
     let has_moved = |pod: &&Value| {
-        // The ConfigMap tells the cluster of a pod without the annotation only until the stop has begun.
-        let is_unknown = is_stopping && pod["status"].is_object() && !has_brokers(pod);
-        let both =
-            applied::brokers(pod, workers.names(), world).zip(Meta::of(template).annotation(names::WORKER_BROKERS));
-        is_unknown || both.is_some_and(|(old, new)| !applied::is_same_cluster(&old, new, &workers.namespace))
+        let [old, new] = [*pod, template].map(|pod| Meta::of(pod).annotation(names::WORKER_BROKERS));
+        old.zip(new).is_some_and(|(old, new)| !applied::is_same_cluster(old, new, &workers.namespace))
     };
     if old.iter().any(has_moved) {
         return Some(Wait::WorkersStopped("bootstrapServers may name another Kafka cluster".to_owned()));
     }
     set.filter(|set| detached::replicas(set) == 0 && !Meta::of(set).is_observed())
         .map(|_| Wait::StatefulSetObserved(name))
-}
-
-fn has_brokers(pod: &Value) -> bool {
-    Meta::of(pod).annotation(names::WORKER_BROKERS).is_some()
 }
 
 /// Decides the next restart, and returns it with the waits. Nothing is restarted while `is_changing`, because the new pod

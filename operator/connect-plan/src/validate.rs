@@ -40,6 +40,7 @@ pub use connector::connector;
 pub use runtime::RUNTIME;
 
 use crate::applied::{Applied, Storage};
+use crate::callers::Callers;
 use crate::model::{Connection, Connector, JvmOptions, Properties, Runtime, Source, StorageTopics, Workers};
 use crate::names::Names;
 use crate::rest_tls;
@@ -224,6 +225,7 @@ pub fn workload(
         resources: has_pods.then(|| template::resources(&spec.field("resources").enter(), WORKERS, findings)).flatten(),
         probes: if has_pods { template::probes(spec, WORKERS, findings) } else { Probes::default() },
         down_max: if has_pods { template::nodes_down_max(&spec.field("template")) } else { 1 },
+        callers: Callers::read(resource, has_pods, settings, findings),
         replicas: 0,
         rack: None,
         templates: Default::default(),

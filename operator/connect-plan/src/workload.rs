@@ -17,6 +17,7 @@ use ottla_plan::Settings;
 use ottla_plan::model::{ContainerTemplate, Metadata, Probes, Rack};
 use ottla_plan::parts::{self, mount};
 
+use crate::callers::Callers;
 use crate::model::Templates;
 use crate::names::{self, Names};
 use crate::references::Entries;
@@ -55,6 +56,8 @@ pub struct Workload {
     pub probes: Probes,
     /// The source of the pods' racks.
     pub rack: Option<Rack>,
+    /// Who may call the API.
+    pub callers: Callers,
     /// The user's templates.
     pub templates: Templates,
 }

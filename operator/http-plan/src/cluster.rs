@@ -19,6 +19,7 @@ use ottla_plan::question::Inquiry;
 use ottla_plan::{is_up_to_date, parts};
 use serde_json::{Value, json};
 
+use crate::login;
 use crate::model::{Attachment, Servers};
 use crate::plan::Inputs;
 
@@ -49,7 +50,7 @@ pub(crate) fn attach(
     inquiry: &Inquiry<'_>,
     findings: &mut Findings,
 ) -> Attached {
-    let Some(wanted) = servers.role.attachment.take() else { return Attached::default() };
+    let Some(mut wanted) = servers.role.attachment.take() else { return Attached::default() };
     let Some(kafka) = inputs.kafka else {
         let message = format!(
             "the label {} names the Kafka {}, which does not exist in this namespace; create it, or correct the label",
@@ -59,6 +60,10 @@ pub(crate) fn attach(
         findings.refuse_as(WORKERS, Reason::MissingResource, message);
         return Attached::default();
     };
+    if wanted.follows_kafka {
+        let method = login::follow_listeners(&mut servers.role, kafka, &inputs.world.platform, findings);
+        wanted.login = method.map(str::to_owned);
+    }
     let has_policies = inputs.settings.network_policies && inputs.world.platform.machine().is_none();
     let doubt = |listener: &ClientListener| doubt::about(listener, servers, has_policies);
     let in_use = SchemaRegistryStatus::decode(&inputs.resource.status).bootstrap_servers;

@@ -6,12 +6,13 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use ottla_connect_plan::configuration::{add_providers, logging, metrics_rules, text};
 use ottla_connect_plan::credentials::{self, Credentials};
 use ottla_connect_plan::model::{Properties, Runtime};
+use ottla_connect_plan::names::REGISTRY_TOKEN_FILE as TOKEN_FILE;
 use ottla_connect_plan::references::{Entries, References};
 use ottla_connect_plan::{client, names};
 use ottla_model::finding::Findings;
 use ottla_model::names::Keys;
 use ottla_model::{ObjectKind, fingerprint};
-use ottla_plan::platform::Platform;
+use ottla_plan::platform::{LOOPBACK, Platform};
 use serde_json::json;
 
 use crate::model::Servers;
@@ -20,8 +21,6 @@ use crate::model::Servers;
 pub(crate) const PROPERTIES_FILE: &str = "application.properties";
 /// The variable with a pod's address.
 pub(crate) const POD_IP: &str = "POD_IP";
-/// The credential with which the operator logs in to a registry.
-pub(crate) const TOKEN_FILE: &str = "_operator.token";
 /// The credential with the certificate chain of the API.
 pub(crate) const CERTIFICATE_FILE: &str = "_server.crt";
 const KEY_FILE: &str = "_server.key";
@@ -117,13 +116,20 @@ pub(crate) fn properties_file(servers: &Servers, shared: &Properties, [api, mana
     };
     let mut all = shared.clone();
     all.extend(own.map(|(key, value)| (key.to_owned(), value)));
+    if servers.is_bridge() && management.ip() != api.ip() {
+        all.insert("http.management.host".to_owned(), management.ip().to_string());
+    }
     text(&all)
 }
 
-/// Returns the addresses of the API and of the management port of a process on a machine.
+/// Returns the addresses of the API and of the management port of a process on a machine. Loopback stands in for a
+/// NetworkPolicy there.
 pub(crate) fn addresses(servers: &Servers, ordinal: i32, host: IpAddr, platform: &Platform) -> [SocketAddr; 2] {
     let pod = servers.names().pod(ordinal);
-    [servers.role.port, servers.management_port()].map(|port| SocketAddr::new(host, platform.port(&pod, port)))
+    let private = if host.is_loopback() { host } else { LOOPBACK };
+    let of_api = if servers.role.peers.is_some() { private } else { host };
+    [(of_api, servers.role.port), (private, servers.management_port())]
+        .map(|(host, port)| SocketAddr::new(host, platform.port(&pod, port)))
 }
 
 /// Returns where the servers of a bridge find each other. On Kubernetes, this does not depend on their number.

@@ -6,7 +6,7 @@
 //!
 //! - [`plan`] is the pipeline on one page.
 //! - `validate` builds the `model` from a KafkaBridge or a SchemaRegistry, and `conflict` compares registries.
-//! - `cluster` connects a registry to the Kafka that its label names.
+//! - `cluster` connects a registry to the Kafka that its label names, and `login` makes its callers log in if that Kafka's must.
 //! - `configuration` builds the files that a server reads, `render` the objects, and `status` the report.
 //! - `slot` keeps the files of old servers apart from those of new ones.
 //! - [`schema`] decides the calls that register one Schema.
@@ -17,6 +17,7 @@ pub mod schema;
 mod cluster;
 mod configuration;
 mod conflict;
+mod login;
 mod model;
 mod render;
 mod slot;

@@ -42,8 +42,10 @@ pub(crate) struct Role {
     pub(crate) https: Option<Https>,
     /// Whether callers must log in.
     pub(crate) has_login: bool,
-    /// Who may connect, if not everybody.
-    pub(crate) callers: Option<Vec<NetworkPolicyPeer>>,
+    /// Who may connect to the API, if not everybody.
+    pub(crate) peers: Option<Vec<NetworkPolicyPeer>>,
+    /// Whether the resource asks for metrics, with a field by which Strimzi opens their port.
+    pub(crate) publishes_metrics: bool,
     /// The program's settings, except for addresses, files and the connection to the brokers.
     pub(crate) properties: Properties,
     /// How metrics are named, unless they have their default names.
@@ -68,8 +70,10 @@ pub(crate) struct Attachment {
     pub(crate) listener: Option<String>,
     /// The type of `spec.authentication`. Without it, the operator creates a user.
     pub(crate) authentication: Option<String>,
-    /// The type of `spec.http.authentication`.
+    /// The method with which callers log in.
     pub(crate) login: Option<String>,
+    /// True if the spec leaves that method to the Kafka.
+    pub(crate) follows_kafka: bool,
     pub(crate) topic: String,
     pub(crate) group: String,
 }

@@ -4,7 +4,7 @@
 //! On Kubernetes a Deployment replaces outdated pods. On a machine the plan restarts them one at a time.
 
 use ottla_config::Properties;
-use ottla_connect_plan::names::{Names, WORKER_GROUP};
+use ottla_connect_plan::names::{Names, REGISTRY_TOKEN_FILE as TOKEN_FILE, WORKER_GROUP};
 use ottla_connect_plan::references::{self, References};
 use ottla_connect_plan::status::{CREATING, observe_rejection};
 use ottla_connect_plan::validate::{Address, WORKERS};
@@ -25,7 +25,7 @@ use ottla_plan::{Action, Plan, Progress, Settings, Wait, World, difference};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
-use crate::configuration::{self, CERTIFICATE_FILE, PROPERTIES_FILE, TOKEN_FILE};
+use crate::configuration::{self, CERTIFICATE_FILE, PROPERTIES_FILE};
 use crate::model::Servers;
 use crate::slot::{self, Slot};
 use crate::status::{self, Report};

@@ -10,7 +10,6 @@ use k8s_openapi::api::apps::v1::{Deployment, DeploymentSpec, DeploymentStrategy,
 use k8s_openapi::api::core::v1::{
     Container, Lifecycle, LifecycleHandler, Service, ServicePort, ServiceSpec, SleepAction,
 };
-use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use ottla_connect_plan::credentials::LOCAL_DIRECTORY;
 use ottla_connect_plan::model::Runtime;
@@ -20,7 +19,7 @@ use ottla_model::names::{self as shared, Keys};
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::model::Metadata;
 use ottla_plan::platform::{Machine, Platform, Socket};
-use ottla_plan::{Settings, World, parts, surroundings};
+use ottla_plan::{Settings, World, parts, scrapers, surroundings};
 use serde_json::{Value, json};
 
 use crate::configuration::{self, Configuration, POD_IP, PROPERTIES_FILE};
@@ -78,7 +77,7 @@ pub(crate) fn objects(
     let mut objects = Slot::of_pod(servers.names(), template).fill(servers.names(), inputs, world);
     objects.push(api_service(servers));
     objects.extend(servers.is_bridge().then(|| peers_service(servers)));
-    objects.extend(servers.role.callers.clone().map(|callers| policy(servers, callers, settings)));
+    objects.extend(policy(servers, settings));
     objects.extend(settings.disruption_budgets.then(|| servers.disruption_budget()));
     objects.push(deployment(servers, template, started, settings));
     objects.iter_mut().for_each(parts::mark);
@@ -202,14 +201,29 @@ fn peers_service(servers: &Servers) -> Object {
 }
 
 /// Renders the NetworkPolicy. The API also admits the other servers, the operator and the console; the management
-/// port admits everyone.
-fn policy(servers: &Servers, mut callers: Vec<NetworkPolicyPeer>, settings: &Settings) -> Object {
-    callers.extend([parts::peer(servers.names().selector(), None), parts::operator_peer(settings)]);
-    callers.extend(parts::console_peer(settings).filter(|_| !servers.is_bridge()));
-    let [(_, api), (_, management)] = ports(servers);
-    let ingress = vec![parts::ingress_rule(api, Some(callers)), parts::ingress_rule(management, None)];
+/// port admits [`scrapers`]. Like the Services, it names the ports.
+///
+/// Policies add up, so none is rendered that would keep nobody from anything.
+fn policy(servers: &Servers, settings: &Settings) -> Option<Object> {
+    let scrapers = scrapers::peers(&servers.namespace, servers.role.publishes_metrics, settings);
+    // An API that is open to all shows more than the metrics do.
+    let is_needed = servers.role.peers.is_some() || (servers.role.has_login && scrapers.is_some());
+    if !is_needed || !settings.network_policies {
+        return None;
+    }
+    let mut callers = servers.role.peers.clone();
+    if let Some(callers) = &mut callers {
+        callers.extend([parts::peer(servers.names().selector(), None), parts::operator_peer(settings)]);
+        callers.extend(parts::console_peer(settings).filter(|_| !servers.is_bridge()));
+    }
+    let rule = |((name, number), from): ((&str, u16), _)| {
+        let mut rule = parts::ingress_rule(number, from);
+        rule.ports.iter_mut().flatten().for_each(|port| port.port = Some(IntOrString::String(name.to_owned())));
+        rule
+    };
+    let ingress = ports(servers).into_iter().zip([callers, scrapers]).map(rule).collect();
     let metadata = servers.metadata(&servers.names().component(), &Metadata::default());
-    parts::network_policy(metadata, servers.names().selector(), ingress)
+    Some(parts::network_policy(metadata, servers.names().selector(), ingress))
 }
 
 fn deployment(servers: &Servers, template: &Value, started: i32, settings: &Settings) -> Object {

@@ -71,6 +71,9 @@ pub(crate) fn servers(
     let replicas = replicas(&spec.field("replicas"), 1, findings);
     let image = has_pods.then(|| image(&spec.field("image"), findings)).flatten();
     let common = workload(resource, &spec, has_pods, settings, findings);
+    if kind == Kind::KafkaBridge {
+        role.peers = common.callers.peers();
+    }
     let logging = process::logging(&spec.field("logging"), findings);
     let templates = templates::read(kind, &spec, has_pods, None, rack.as_ref(), findings);
     let servers = Servers { workload: Workload { replicas, rack, templates, ..common }, image, role, logging };

@@ -10,8 +10,6 @@ use crate::names;
 pub const TENANTS: &str = "ottla.io/tenants";
 /// Label of a tenant's topic record: the tenant's namespace.
 pub const TENANT: &str = "ottla.io/tenant";
-/// Annotation of the operator's own NetworkPolicy: the tenants of each cluster, as JSON.
-pub const EXCLUDED_TENANTS: &str = "ottla.io/excluded-tenants";
 
 /// Interprets the label [`names::CLUSTER_NAMESPACE`] of a resource. Returns `None` unless the resource is a tenant's.
 pub fn foreign_home<'a>(kind: Kind, namespace: &str, label: Option<&'a str>) -> Option<&'a str> {

@@ -1,5 +1,7 @@
 //! Parts of Kubernetes objects that brokers and Kafka Connect workers have in common. `render` assembles them.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::core::v1::{
     Affinity, Capabilities, ConfigMapVolumeSource, ContainerPort, DownwardAPIVolumeFile, DownwardAPIVolumeSource,
     EmptyDirVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, KeyToPath, LocalObjectReference,
@@ -10,7 +12,9 @@ use k8s_openapi::api::networking::v1::{
     NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, OwnerReference};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
+    LabelSelector, LabelSelectorRequirement, ObjectMeta, OwnerReference,
+};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind, fingerprint};
@@ -25,6 +29,8 @@ pub const POD_VOLUME: &str = "pod-facts";
 pub const TMP_VOLUME: &str = "strimzi-tmp";
 /// The immutable fields of a StatefulSet.
 pub(crate) const FIXED: [&str; 4] = ["serviceName", "podManagementPolicy", "selector", "volumeClaimTemplates"];
+/// The label with which Kubernetes gives each namespace its own name.
+const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
 /// The user and group that pods run as and that own their volumes. Strimzi's images use the same.
 const USER: i64 = 1001;
 /// The time that a pod has to hand over its work and flush before it is killed.
@@ -245,6 +251,17 @@ pub fn peer(pods: Keys, namespaces: Option<Keys>) -> NetworkPolicyPeer {
     }
 }
 
+/// Returns all pods of the namespaces that are `In` or `NotIn` a list, which must not be empty.
+pub fn namespaces_peer<'a>(operator: &str, namespaces: impl IntoIterator<Item = &'a str>) -> NetworkPolicyPeer {
+    let requirement = LabelSelectorRequirement {
+        key: NAMESPACE_NAME.to_owned(),
+        operator: operator.to_owned(),
+        values: Some(BTreeSet::from_iter(namespaces).into_iter().map(str::to_owned).collect()),
+    };
+    let selector = LabelSelector { match_expressions: Some(vec![requirement]), match_labels: None };
+    NetworkPolicyPeer { namespace_selector: Some(selector), ..NetworkPolicyPeer::default() }
+}
+
 /// Returns a selector that matches all of these labels.
 pub fn selector(labels: Keys) -> LabelSelector {
     LabelSelector { match_labels: Some(labels), ..LabelSelector::default() }
@@ -252,7 +269,7 @@ pub fn selector(labels: Keys) -> LabelSelector {
 
 /// Returns the operator's pods as a peer.
 pub fn operator_peer(settings: &Settings) -> NetworkPolicyPeer {
-    let namespace = names::keys([("kubernetes.io/metadata.name", &settings.operator_namespace)]);
+    let namespace = names::keys([(NAMESPACE_NAME, &settings.operator_namespace)]);
     peer(settings.operator_labels.clone(), Some(namespace))
 }
 

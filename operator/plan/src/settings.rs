@@ -46,7 +46,7 @@ pub struct Settings {
     pub assigned_users: bool,
     /// Whether NetworkPolicies are created.
     pub network_policies: bool,
-    /// The only namespaces that these policies admit to metrics; empty for no such limit.
+    /// The only namespaces that these policies admit to metrics. If there are none, see [`crate::scrapers`].
     pub metrics_namespaces: Vec<String>,
     /// Whether PodDisruptionBudgets are created.
     pub disruption_budgets: bool,

@@ -53,14 +53,6 @@ pub fn revision(parts: &[&Value], pod: &Metadata, account: &Metadata, settings: 
     fingerprint::of_value(&parts.iter().map(|part| (*part).clone()).chain(read.map(|entry| json!(entry))).collect())
 }
 
-/// Returns the part of a pod's metadata that older operators put into its revision.
-pub fn formerly_read(mut pod: Metadata) -> Metadata {
-    for keys in [&mut pod.labels, &mut pod.annotations] {
-        keys.retain(|key, _| READ_ON_CREATION.iter().any(|prefix| key.starts_with(prefix)));
-    }
-    pod
-}
-
 fn is_read_on_creation(key: &str, settings: &Settings) -> bool {
     let mut prefixes = settings.restart_key_prefixes.iter().map(String::as_str).chain(READ_ON_CREATION);
     prefixes.any(|prefix| key.starts_with(prefix))

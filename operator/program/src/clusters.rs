@@ -13,7 +13,6 @@ use ottla_model::tenancy::{qualify, split};
 use ottla_plan::Access;
 use ottla_plan::model::{TopicController, UserController};
 use ottla_plan::rules::logging::OperatorLevels;
-use ottla_plan::scrapers::TenantsByCluster;
 use ottla_plan::tenancy::Tenants;
 use tokio::sync::watch;
 
@@ -186,12 +185,6 @@ impl Clusters {
     /// Returns the grants of a cluster that this operator runs.
     pub(crate) fn tenants(&self, namespace: &str, name: &str) -> Option<Tenants> {
         lock(&self.links).get(&(namespace.to_owned(), name.to_owned())).map(|link| link.tenants())
-    }
-
-    /// Returns every cluster that this operator runs, with the namespaces of its tenants.
-    pub(crate) fn tenants_by_cluster(&self) -> TenantsByCluster {
-        let namespaces = |link: &Link| link.tenants().namespaces().map(str::to_owned).collect();
-        lock(&self.links).iter().map(|((home, name), link)| (qualify(Some(home), name), namespaces(link))).collect()
     }
 
     /// Returns the namespace whose topics or users a cluster serves, if that is not its own.

@@ -17,7 +17,6 @@ use crate::dependents::Dependents;
 use crate::error::{Error, Retries, Rewrites};
 use crate::keys::Keys;
 use crate::metrics::Metrics;
-use crate::own_policy::UsedGrants;
 use crate::settings::{Scope, Settings};
 
 /// The reporting controller of events. Users filter by Strimzi's value.
@@ -40,8 +39,6 @@ pub(crate) struct Context {
     pub(crate) settings: Settings,
     /// The clusters, as the topic and user controllers see them.
     pub(crate) clusters: Clusters,
-    /// The grants whose tenants are kept from the operator's metrics.
-    pub(crate) used_grants: UsedGrants,
     /// The balancers of the clusters.
     pub(crate) balancers: Balancers,
     /// The KafkaAccess resources to wake when a cluster or a user changes.
@@ -78,7 +75,6 @@ impl Context {
             watch_client,
             settings,
             clusters,
-            used_grants: UsedGrants::default(),
             balancers: Balancers::default(),
             dependents: Dependents::default(),
             metrics,

@@ -38,7 +38,6 @@ mod members;
 mod metrics;
 mod metrics_rules;
 mod observe;
-mod own_policy;
 mod owner;
 mod passes;
 mod plan_command;

@@ -88,9 +88,6 @@ pub(crate) async fn run<C: Reconciler>(
                 context.gone(C::Kind::KIND, gone.namespace(), gone.name());
             }
             let served = if batch.link.is_some() { batch.members.len() } else { 0 };
-            if 0 < served && tenant_of(&batch.key).is_some() {
-                context.used_grants.insert(&batch.key);
-            }
             let levels = batch.link.as_ref().map(|link| link.log_levels).unwrap_or_default();
             let level = if C::Kind::KIND == Kind::KafkaUser { levels.users } else { levels.topics };
             let pass = turns.pass(reconciler, batch).inspect(move |done| {

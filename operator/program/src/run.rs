@@ -19,7 +19,7 @@ use crate::leader::Candidate;
 use crate::metrics::Metrics;
 use crate::owner::Reference;
 use crate::settings::Settings;
-use crate::{balancer, binding, connect, discovery, kafka, own_policy, servers, topic, user, wake};
+use crate::{balancer, binding, connect, discovery, kafka, servers, topic, user, wake};
 
 /// The read timeout for requests to the API server, which detects dead connections.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -118,8 +118,7 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
     // Workers of different namespaces can conflict, so one controller serves them all.
     let workers = connect::run(&context, caches.clone(), woken_workers.boxed(), stop_signal(stopped));
     let servers = servers::run(&context, caches, woken_servers.boxed(), stop_signal(stopped));
-    let policy = own_policy::run(&context, stop_signal(stopped));
-    future::join4(future::join_all(each), Box::pin(workers), Box::pin(servers), Box::pin(policy)).await;
+    future::join3(future::join_all(each), Box::pin(workers), Box::pin(servers)).await;
 }
 
 /// Keeps the Kafka resources in a stream, and sends all others to the controller of workers or of servers. These

@@ -84,14 +84,6 @@ fn owned(
     cached(watch(api, config), writer, failures.clone())
 }
 
-/// Yields when objects of a kind have changed in a namespace, whoever manages them. Waiting changes count as one.
-pub(crate) fn changes(client: &Client, namespace: &str, kind: ObjectKind) -> BoxStream<'static, ()> {
-    let api: Api<CompactObject> = ottla_watch::api(client, Some(namespace), &kubernetes::resource(kind));
-    let events = log_errors(watch(api, Config::default().page_size(OBJECTS_PER_PAGE)).backoff(Growing::default()));
-    let is_change = |event: &Event<_>| std::future::ready(!matches!(event, Event::Init | Event::InitApply(_)));
-    events.try_filter(is_change).map(drop).ready_chunks(OBJECTS_PER_PAGE as usize).map(drop).boxed()
-}
-
 /// Fills a store, and yields each change once the store shows it. A relist replaces the store's contents only when it
 /// is complete, so its items are held back until then. Otherwise a reconciliation would see the old contents and never
 /// be triggered again.

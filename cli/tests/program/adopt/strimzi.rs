@@ -82,6 +82,18 @@ fn only_the_differences_that_apply_are_named() {
 }
 
 #[test]
+fn an_api_that_would_be_closed_to_other_namespaces_gets_a_warning() {
+    let shell = cluster(&json!({}), "4.4.0", "");
+    let spec = json!({"bootstrapServers": "c-kafka-bootstrap.kafka:9092"});
+    write(&shell, "kafkaconnects", &json!({"items": [{"metadata": {"name": "a", "namespace": "shop"}, "spec": spec}]}));
+    let warnings = column(&shell, CHECK, "warning", "detail").concat();
+    assert!(
+        warnings.contains("only the namespace shop") && warnings.contains("ottla.io/caller-namespaces"),
+        "{warnings}"
+    );
+}
+
+#[test]
 fn reading_the_store_of_a_cluster_without_one_gets_a_warning() {
     let shell = cluster(&json!({}), "4.4.0", "");
     let warns = |line: &str| column(&shell, line, "warning", "subject").concat().contains("--read-store");

@@ -68,6 +68,7 @@ pub(super) fn of(workers: &Workers) -> Properties {
     add_providers(&mut all);
     set(&mut all, ALLOWED_PATHS, "/opt/kafka");
     if workers.runtime == Runtime::Native {
+        set(&mut all, "listeners", format!("http://:{}", names::REST_PORT));
         allow_token_files(workers, &mut all);
     }
     if workers.runtime == Runtime::Java {

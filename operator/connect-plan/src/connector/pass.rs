@@ -242,18 +242,6 @@ impl Pass {
     }
 
     fn decide_configuration(&mut self, now: Timestamp) -> Option<Call> {
-        // A worker would take the placeholder itself for the value.
-        if self.context.lacks_secret_provider
-            && let Some((key, _)) =
-                self.wanted.config.iter().find(|(_, value)| value.contains(names::SECRET_PLACEHOLDER))
-        {
-            let message = format!(
-                "spec.config.{key} needs the provider strimzisecrets, which the workers get when they restart; annotate \
-                 their StatefulSet with strimzi.io/manual-rolling-update=true"
-            );
-            self.report.problem = Some(Trouble::stalled(Reason::MissingResource.name(), message));
-            return None;
-        }
         if let Some(name) = self.missing_secret() {
             let message =
                 format!("spec.config names Secret {name}, which does not exist; create it or correct the name");

@@ -1,6 +1,8 @@
 //! The Services and the NetworkPolicy of a cluster of workers.
 
 use k8s_openapi::api::core::v1::{Service, ServiceSpec};
+use k8s_openapi::api::networking::v1::NetworkPolicyIngressRule;
+use ottla_mirroring::settings::is_migration;
 use ottla_model::names::METRICS_PORT;
 use ottla_model::{Object, ObjectKind};
 use ottla_plan::model::Metadata;
@@ -36,14 +38,23 @@ pub(super) fn api_service(workers: &Workers) -> Object {
 }
 
 /// Renders the NetworkPolicy. The REST API admits the workers, the operator and the console; metrics and JMX admit
-/// [`scrapers`].
+/// [`scrapers`]. The user's callers reach all ports, because connectors may open their own.
 pub(super) fn policy(name: &str, workers: &Workers, settings: &Settings) -> Object {
-    let mut callers = vec![parts::peer(workers.names().selector(), None), parts::operator_peer(settings)];
-    callers.extend(parts::console_peer(settings));
-    let mut ingress = vec![parts::ingress_rule(names::REST_PORT, Some(callers))];
-    let scraped = [workers.metrics.as_ref().map(|_| METRICS_PORT), workers.jmx.map(|_| names::JMX_PORT)];
-    // Tenants are not listed, because the policy may be in the namespace of one of them.
-    ingress.extend(scraped.into_iter().flatten().map(|port| parts::ingress_rule(port, scrapers::peers(settings, []))));
+    let mut own = vec![parts::peer(workers.names().selector(), None), parts::operator_peer(settings)];
+    own.extend(parts::console_peer(settings));
+    let mut ingress = vec![parts::ingress_rule(names::REST_PORT, Some(own))];
+    let scraped =
+        |port, is_published| parts::ingress_rule(port, scrapers::peers(&workers.namespace, is_published, settings));
+    // A migration has a metricsConfig because `ottla migrate plan` has written one.
+    let migrates = workers.connectors.iter().any(|connector| is_migration(&connector.config));
+    ingress.extend(workers.metrics.as_ref().map(|_| scraped(METRICS_PORT, !migrates)));
+    // Like the REST API, JMX lets its callers run code.
+    ingress.extend(workers.jmx.map(|jmx| scraped(names::JMX_PORT, jmx.has_password)));
+    let from = workers.callers.peers();
+    // A rule with an empty list would admit everyone.
+    if from.as_ref().is_none_or(|peers| !peers.is_empty()) {
+        ingress.push(NetworkPolicyIngressRule { from, ports: None });
+    }
     let metadata = workers.metadata(name, &Metadata::default());
     parts::network_policy(metadata, workers.names().selector(), ingress)
 }

@@ -5,7 +5,7 @@ use ottla_model::{fingerprint, names as shared};
 use ottla_plan::model::Metadata;
 use ottla_plan::parts::{container_port, mount};
 use ottla_plan::rules::{detached, relabel, resources};
-use ottla_plan::{World, surroundings};
+use ottla_plan::surroundings;
 use serde_json::{Value, json};
 
 use super::{Wanted, environment, plugins};
@@ -17,16 +17,17 @@ use crate::{names, resize, rest_tls};
 const HEALTH: Health = Health { port: names::REST_PORT_NAME, liveness: "/health", readiness: "/health" };
 
 /// Renders the pod template, with the fingerprints by which outdated pods are recognized.
-pub(crate) fn template(wanted: &Wanted<'_>, world: &World) -> Value {
+pub(crate) fn template(wanted: &Wanted<'_>) -> Value {
     let workers = wanted.workers;
     let (spec, configuration) = (json!(spec(wanted)), &wanted.configuration.fingerprint);
     let given = workers.given_metadata();
     let memory = relabel::memory(&given).map(|memory| (shared::GIVEN.to_owned(), memory));
-    let revision = revision(wanted, &[&spec, &json!(configuration)], &given, world);
-    let base = workers.resizes_in_place.then(|| {
-        let parts = [&resize::fixed_part(workers, &spec), &json!(configuration)];
+    let revision_of = |spec: &Value| {
+        let parts = [spec, &json!(configuration)];
         surroundings::revision(&parts, &given, &workers.templates.service_account, wanted.settings)
-    });
+    };
+    let revision = revision_of(&spec);
+    let base = workers.resizes_in_place.then(|| revision_of(&resize::fixed_part(workers, &spec)));
     let Metadata { mut labels, mut annotations } = given;
     annotations.extend(base.map(|base| (resources::BASE.to_owned(), base)));
     if !workers.templates.templated_volumes.is_empty() {
@@ -42,28 +43,10 @@ pub(crate) fn template(wanted: &Wanted<'_>, world: &World) -> Value {
         (names::WORKER_BROKERS, &wanted.configuration.brokers),
     ]));
     annotations.extend(wanted.configuration.inputs.clone().map(|inputs| (names::WORKER_INPUTS.to_owned(), inputs)));
-    let marks = [
-        (names::WORKER_SECRET_PROVIDER, !workers.kind.is_mirror()),
-        (names::WORKER_REST_TLS, workers.rest_tls_secret.is_some()),
-    ];
-    annotations
-        .extend(marks.into_iter().filter(|(_, is_set)| *is_set).map(|(key, _)| (key.to_owned(), "true".to_owned())));
+    if workers.rest_tls_secret.is_some() {
+        annotations.insert(names::WORKER_REST_TLS.to_owned(), "true".to_owned());
+    }
     json!({"metadata": {"labels": labels, "annotations": annotations}, "spec": spec})
-}
-
-/// Returns the template's revision. One from an operator that counted fewer keys stays until the user changes something,
-/// because workers cannot be held, and an upgrade must not restart those that have their own image.
-fn revision(wanted: &Wanted<'_>, parts: &[&Value], given: &Metadata, world: &World) -> String {
-    let workers = wanted.workers;
-    let of = |pod: &Metadata| surroundings::revision(parts, pod, &workers.templates.service_account, wanted.settings);
-    let revision = of(given);
-    let kept = world.stateful_set(&workers.names().component()).and_then(|set| {
-        let before: Metadata = serde_json::from_str(set.template().annotation(shared::GIVEN)?).ok()?;
-        let is_unchanged = of(&before) == revision;
-        let former = of(&surroundings::formerly_read(before));
-        (is_unchanged && set.template().annotation(shared::REVISION) == Some(former.as_str())).then_some(former)
-    });
-    kept.unwrap_or(revision)
 }
 
 fn spec(wanted: &Wanted<'_>) -> PodSpec {

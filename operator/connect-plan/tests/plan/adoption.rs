@@ -147,7 +147,7 @@ fn a_second_policy_admits_the_operator_only_beside_that_of_strimzi() {
     shared.follow(Custody::Ottla);
     assert_eq!(policies(&shared), 1, "a late pause leaves the REST API closed");
 
-    annotate(&mut unmanaged.resource, "strimzi.io/use-connector-resources", "false");
+    unmanaged.namespace.settings.network_policies = false;
     assert!(unmanaged.follow(Custody::Ottla).contains("delete or replace Strimzi's NetworkPolicy my-connect"));
     unmanaged.namespace.world.remove(&ObjectKind::NetworkPolicy.named("my-connect"));
     assert_eq!(unmanaged.follow(Custody::Ottla), "");

@@ -71,30 +71,6 @@ fn scaling_restarts_nothing_and_zero_workers_have_no_url() {
 }
 
 #[test]
-fn the_network_policy_goes_with_the_management_of_connectors() {
-    let (mut namespace, mut connect) = running(connect(&json!({})));
-    namespace.get(ObjectKind::NetworkPolicy, "my-connect");
-    annotate(&mut connect, "strimzi.io/use-connector-resources", "false");
-    let api = namespace.converge(&mut connect).pop().unwrap().api.unwrap();
-    assert!(!api.manages_connectors && namespace.world.of_kind(ObjectKind::NetworkPolicy).count() == 0);
-}
-
-#[test]
-fn metrics_and_jmx_are_closed_to_other_namespaces_without_a_restart() {
-    let spec = json!({"metricsConfig": {"type": "strimziMetricsReporter"}, "jmxOptions": {}});
-    let (mut namespace, mut connect) = running(connect(&spec));
-    namespace.settings.metrics_namespaces = vec!["monitoring".to_owned()];
-    namespace.converge(&mut connect);
-    let rules = namespace.get(ObjectKind::NetworkPolicy, "my-connect")["spec"]["ingress"].as_array().unwrap();
-    let listed = json!({"key": "kubernetes.io/metadata.name", "operator": "In", "values": ["monitoring"]});
-    for port in [9404, 9999] {
-        let rule = rules.iter().find(|rule| rule["ports"][0]["port"] == port).unwrap();
-        assert_eq!(rule["from"], json!([{"namespaceSelector": {"matchExpressions": [listed]}}]));
-    }
-    assert!(namespace.restarted.is_empty());
-}
-
-#[test]
 fn a_paused_resource_is_left_alone() {
     let (mut namespace, mut connect) = running(connect(&json!({})));
     annotate(&mut connect, "strimzi.io/pause-reconciliation", "true");

@@ -9,6 +9,7 @@ mod builds;
 mod convergence;
 mod golden;
 mod machine;
+mod network;
 mod older_manifests;
 mod own_volumes;
 mod resize;

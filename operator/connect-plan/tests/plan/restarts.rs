@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use ottla_model::ObjectKind;
-use ottla_model::names::REVISION;
 use ottla_model::view::{Meta, Status};
 use ottla_vocabulary::Timestamp;
 use serde_json::{Value, json};
@@ -41,22 +40,10 @@ fn only_what_a_worker_reads_once_restarts_it() {
 }
 
 #[test]
-fn a_key_of_a_mesh_restarts_workers_when_it_changes_but_not_at_an_upgrade() {
+fn a_key_of_a_mesh_restarts_workers_when_it_changes() {
     let meshed =
         |text: &str| json!({"template": {"pod": {"metadata": {"annotations": {"proxy.istio.io/config": text}}}}});
-    let (mut namespace, mut connect) = running(connect(&json!({})));
-    // Older operators left the key out of the revision.
-    let revision = Meta::of(namespace.get(ObjectKind::Pod, ALL[0])).annotation(REVISION).unwrap();
-    let older = json!({"metadata": {"annotations": {REVISION: revision}}});
-    change(&mut connect, &meshed("a"));
-    namespace.converge(&mut connect);
-    assert_eq!(std::mem::take(&mut namespace.restarted), ALL);
-    namespace.patch(&ObjectKind::StatefulSet.named("my-connect"), &json!({"spec": {"template": older}}));
-    for pod in ALL {
-        namespace.patch(&ObjectKind::Pod.named(pod), &older);
-    }
-    namespace.converge(&mut connect);
-    assert_eq!(namespace.restarted, [""; 0]);
+    let (mut namespace, mut connect) = running(connect(&meshed("a")));
     change(&mut connect, &meshed("b"));
     namespace.converge(&mut connect);
     assert_eq!(namespace.restarted, ALL);
@@ -220,31 +207,18 @@ fn a_changed_volume_restarts_workers_only_if_kubernetes_does_not_update_its_file
     }
 }
 
-/// Removes an annotation from the pods and their template, as if an older operator had created them.
-fn forget(namespace: &mut Namespace, set: &str, annotation: &str) {
-    let removal = json!({"metadata": {"annotations": {annotation: null}}});
-    namespace.patch(&ObjectKind::StatefulSet.named(set), &json!({"spec": {"template": removal}}));
-    let pods: Vec<_> = namespace.world.of_kind(ObjectKind::Pod).map(|(name, _)| ObjectKind::Pod.named(name)).collect();
-    pods.iter().for_each(|pod| namespace.patch(pod, &removal));
-}
-
 #[test]
 fn workers_of_two_kafka_clusters_never_run_together() {
     for (servers, stops) in [("b-kafka-bootstrap:9092", true), ("a-kafka-bootstrap.streams.svc:9093", false)] {
-        for is_upgraded in [false, true] {
-            let (mut namespace, mut connect) = running(connect(&json!({"bootstrapServers": "a-kafka-bootstrap:9092"})));
-            if is_upgraded {
-                forget(&mut namespace, "my-connect", "ottla.io/worker-brokers");
-            }
-            namespace.are_pods_slow = true;
-            change(&mut connect, &json!({"bootstrapServers": servers}));
-            namespace.converge(&mut connect);
-            let replicas = &namespace.get(ObjectKind::StatefulSet, "my-connect")["spec"]["replicas"];
-            assert_eq!((*replicas == 0, namespace.restarted.is_empty()), (stops, stops), "{servers}");
-            namespace.are_pods_slow = false;
-            namespace.converge(&mut connect);
-            assert_state(&connect, "Ready", "");
-        }
+        let (mut namespace, mut connect) = running(connect(&json!({"bootstrapServers": "a-kafka-bootstrap:9092"})));
+        namespace.are_pods_slow = true;
+        change(&mut connect, &json!({"bootstrapServers": servers}));
+        namespace.converge(&mut connect);
+        let replicas = &namespace.get(ObjectKind::StatefulSet, "my-connect")["spec"]["replicas"];
+        assert_eq!((*replicas == 0, namespace.restarted.is_empty()), (stops, stops), "{servers}");
+        namespace.are_pods_slow = false;
+        namespace.converge(&mut connect);
+        assert_state(&connect, "Ready", "");
     }
 }
 
@@ -271,25 +245,10 @@ fn workers_restart_when_a_secret_changes_that_they_read_from_a_volume() {
     {
         change(&mut resource, &template);
         let (mut namespace, mut resource) = running(resource);
-        for annotation in ["ottla.io/worker-inputs", "ottla.io/worker-brokers"] {
-            forget(&mut namespace, set, annotation);
-        }
-        namespace.converge(&mut resource);
-        assert!(namespace.restarted.is_empty(), "an upgrade restarts nothing");
         namespace.secret("ca", &[("ca.crt", "renewed")]);
         namespace.converge(&mut resource);
         assert_eq!(resource.spec["replicas"], namespace.restarted.len(), "{set}");
     }
-}
-
-#[test]
-fn a_worker_without_the_provider_for_secrets_is_noticed_but_not_restarted() {
-    let (mut namespace, mut connect) = running(connect(&json!({})));
-    assert!(!namespace.plan(&connect).api.unwrap().lacks_secret_provider);
-    let older = json!({"metadata": {"annotations": {"ottla.io/worker-secret-provider": null}}});
-    namespace.patch(&ObjectKind::Pod.named("my-connect-1"), &older);
-    assert!(namespace.converge(&mut connect).pop().unwrap().api.unwrap().lacks_secret_provider);
-    assert_eq!(namespace.restarted, [""; 0]);
 }
 
 #[test]

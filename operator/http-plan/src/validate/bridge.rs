@@ -63,7 +63,8 @@ pub(super) fn read(name: &str, spec: &Place<'_>, findings: &mut Findings) -> Rol
     }
     check(&all, findings);
     let port = super::port(Kind::KafkaBridge, &http, PORT, findings);
-    Role { connection, port, https, has_login, properties: all, metrics, ..Role::default() }
+    let publishes_metrics = metrics.is_some() || spec.field("enableMetrics").peek().is_some_and(|flag| flag == true);
+    Role { connection, port, https, has_login, publishes_metrics, properties: all, metrics, ..Role::default() }
 }
 
 /// Returns whether callers must log in. A mistyped key is refused, because ignoring it would leave the bridge open.

@@ -14,17 +14,16 @@ use ottla_plan::validate::read_peer;
 use ottla_vocabulary::TopicName;
 
 use crate::cluster::kafka_of;
+use crate::login::{self, METHOD, PLAINTEXT};
 use crate::model::{Attachment, Https, Role};
 
 const PORT: u16 = 8081;
 const TOPIC: &str = "_schemas";
 const GROUP: &str = "schema-registry";
 
-/// The setting that makes callers log in.
-const LOGIN: &str = "authentication.method";
-/// Confluent's keys that keep callers out. Dropping one with a warning would leave the registry open.
+/// Confluent's keys that keep callers out. Dropping one with a warning could leave the registry open.
 const OF_ACCESS: [&str; 7] = [
-    LOGIN,
+    METHOD,
     "resource.extension.class",
     "resource.extension.classes",
     "rest.servlet.initializor.classes",
@@ -95,6 +94,7 @@ pub(super) fn read(
     );
     let http = spec.field("http").enter();
     let mut https = super::https(&http, findings);
+    let follows_kafka = !http.field("authentication").is_present();
     let login = add_login(&mut all, &http, https.as_mut(), findings);
     if login.is_none() {
         refuse_access_control(&spec.field("config"), findings);
@@ -105,6 +105,7 @@ pub(super) fn read(
         listener: spec.field("listener").text().map(str::to_owned),
         authentication: spec.field("authentication").field("type").text().map(str::to_owned),
         login: login.map(str::to_owned),
+        follows_kafka,
         topic: topic.clone(),
         group: group.clone(),
     });
@@ -114,7 +115,7 @@ pub(super) fn read(
     } else if spec.field("bootstrapServers").is_present() {
         let connection = connection::read(spec, findings);
         if login.is_some() {
-            super::check_login(LOGIN, &all, &connection, findings);
+            super::check_login(METHOD, &all, &connection, findings);
         }
         connection
     } else {
@@ -126,18 +127,22 @@ pub(super) fn read(
         Connection::default()
     };
     let port = super::port(Kind::SchemaRegistry, &http, PORT, findings);
-    let callers = callers(&http.field("networkPolicyPeers"), platform, operator, findings);
-    Role {
+    let peers = callers(&http.field("networkPolicyPeers"), platform, operator, findings);
+    let mut role = Role {
         connection,
         attachment,
         storage: Some((topic, group)),
         port,
         https,
         has_login: login.is_some(),
-        callers,
+        peers,
         properties: all,
         ..Role::default()
+    };
+    if follows_kafka && role.attachment.is_none() {
+        login::follow_connection(&mut role, platform, findings);
     }
+    role
 }
 
 fn forbidden(key: &str) -> Option<&'static str> {
@@ -157,7 +162,7 @@ fn refuse_access_control(config: &Place<'_>, findings: &mut Findings) {
     for place in OF_ACCESS.map(|key| config.field(key)) {
         if place.peek().and_then(setting_text).is_some_and(is_on) {
             let rule =
-                "has no effect, so the registry would admit everybody; set spec.http.authentication, or remove it";
+                "has no effect, so it would keep nobody out; set a login in spec.http.authentication, or remove it";
             findings.refuse(WORKERS, place.path(), rule);
         }
     }
@@ -186,7 +191,7 @@ pub(crate) fn storage(spec: &Place<'_>, findings: &mut Findings) -> (String, Str
     (topic.to_owned(), group)
 }
 
-/// Adds the settings of `http.authentication`, and returns its type.
+/// Adds the settings of `http.authentication`, and returns its type unless that is `none`.
 fn add_login<'a>(
     all: &mut Properties,
     http: &Place<'a>,
@@ -194,8 +199,8 @@ fn add_login<'a>(
     findings: &mut Findings,
 ) -> Option<&'a str> {
     let section = http.field("authentication");
-    let method = section.field("type").text()?;
-    all.insert(LOGIN.to_owned(), method.to_owned());
+    let method = section.field("type").text().filter(|method| *method != "none")?;
+    all.insert(METHOD.to_owned(), method.to_owned());
     let allows_plaintext = section.field("allowPlaintext").flag() == Some(true);
     if method == "mtls" {
         let place = http.field("tls").field("trustedCertificates");
@@ -209,7 +214,7 @@ fn add_login<'a>(
             ),
         }
     } else if https.is_none() && allows_plaintext {
-        all.insert("authentication.method.allow.plaintext".to_owned(), "true".to_owned());
+        all.insert(PLAINTEXT.to_owned(), "true".to_owned());
     } else if https.is_none() {
         super::refuse_plaintext(http, "spec.http.authentication.allowPlaintext: true", findings);
     }

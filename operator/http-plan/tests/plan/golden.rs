@@ -45,7 +45,8 @@ fn manifests() {
 fn the_resources_in_the_pages_are_valid() {
     let (mut namespace, mut checked) = (Namespace::new(), 0);
     let listener = json!({"name": "tls", "port": 9093, "type": "internal", "tls": true, "authentication": {"type": "scram-sha-512"}});
-    let spec = json!({"kafka": {"listeners": [listener]}, "entityOperator": {"userOperator": {}}});
+    let plain = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
+    let spec = json!({"kafka": {"listeners": [plain, listener]}, "entityOperator": {"userOperator": {}}});
     namespace.kafka = Some(Kafka::new("streams", "my-cluster", spec));
     for block in pages::blocks().unwrap().iter().filter(|block| block.language == "yaml") {
         for document in ottla_yaml::values(&block.text).unwrap() {

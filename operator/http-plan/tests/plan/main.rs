@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
+mod callers;
 mod golden;
 mod laws;
 mod registries;

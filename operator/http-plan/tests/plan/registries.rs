@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::support::{CERTIFICATE, NOW, Namespace, assert_state, ready, resource};
 
 /// Returns a namespace with a Kafka. Each listener is named after its type of authentication, and all but `none` use TLS.
-fn with_kafka(listeners: &[&str], has_users: bool, has_acls: bool) -> Namespace {
+pub(crate) fn with_kafka(listeners: &[&str], has_users: bool, has_acls: bool) -> Namespace {
     let (mut declared, mut open) = (Vec::new(), Vec::new());
     for (kind, port) in listeners.iter().zip(9092..) {
         let (name, has_tls) = (&kind[..3], *kind != "none");
@@ -28,7 +28,7 @@ fn with_kafka(listeners: &[&str], has_users: bool, has_acls: bool) -> Namespace 
 }
 
 /// Reconciles a registry, and acts as the user controller. Returns the properties of its servers.
-fn start(namespace: &mut Namespace, registry: &mut ServerResource) -> String {
+pub(crate) fn start(namespace: &mut Namespace, registry: &mut ServerResource) -> String {
     namespace.reconcile(registry);
     if let Some(mut user) = namespace.world.named(ObjectKind::KafkaUser, "my-registry").cloned() {
         assert_state(&registry.status, "NotReady Creating", "the credentials of KafkaUser my-registry");
@@ -151,8 +151,10 @@ fn the_operators_token_is_generated_once_and_is_only_in_the_secret() {
 
 #[test]
 fn the_token_is_kept_while_old_servers_without_a_login_run() {
-    let (mut namespace, mut registry) =
-        (with_kafka(&["scram-sha-512"], true, true), resource(Kind::SchemaRegistry, json!({})));
+    let (mut namespace, mut registry) = (
+        with_kafka(&["scram-sha-512"], true, true),
+        resource(Kind::SchemaRegistry, json!({"http": {"authentication": {"type": "none"}}})),
+    );
     start(&mut namespace, &mut registry);
     namespace.start_pod("first", ready());
     registry.spec["http"] = json!({"authentication": {"type": "basic", "allowPlaintext": true}});
@@ -333,8 +335,8 @@ fn a_listeners_own_certificate_fits_if_it_names_the_bootstrap_host_and_has_its_i
 fn access_control_that_would_not_work_is_refused() {
     let basic = json!({"authentication": {"type": "basic", "allowPlaintext": true}});
     for (spec, part) in [
-        (json!({"config": {"authentication.method": "BASIC"}}), "would admit everybody"),
-        (json!({"config": {"ssl.client.auth": true}}), "would admit everybody"),
+        (json!({"config": {"authentication.method": "BASIC"}}), "would keep nobody out"),
+        (json!({"config": {"ssl.client.auth": true}}), "would keep nobody out"),
         (json!({"bootstrapServers": "kafka:9092", "http": basic}), "a listener with SASL (got PLAINTEXT)"),
     ] {
         let mut registry = resource(Kind::SchemaRegistry, spec);

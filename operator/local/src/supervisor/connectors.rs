@@ -199,7 +199,6 @@ impl Supervisor {
             withheld: Vec::new(),
             secrets_delay: Duration::ZERO,
             sources,
-            lacks_secret_provider: api.lacks_secret_provider,
             shows_plugin_text: api.shows_plugin_text,
             workers_revision,
             is_held: false,

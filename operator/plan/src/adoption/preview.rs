@@ -56,6 +56,8 @@ pub fn preview(
     if !adoption.has_paused() {
         adoption.check_rest(&mut findings);
     }
+    // These notes are about settings that have another effect than in Strimzi.
+    findings.warnings.extend(findings.notes.extract_if(.., |note| note.reason == Reason::Configuration));
     if kafka.spec.cruise_control.is_some() {
         let message = "spec.cruiseControl gets no metrics from Ottla's nodes; let running KafkaRebalances finish, and start none until you confirm";
         findings.warn(&Subject::Kafka, Reason::CruiseControl, message.to_owned());
@@ -97,6 +99,11 @@ pub fn preview(
     let policy = ObjectKind::NetworkPolicy.named(names::network_policy(kafka.name()));
     if settings.network_policies && world.get(&policy).is_none() {
         add(true, &policy, "created; it admits everyone to listeners without networkPolicyPeers");
+    }
+    if settings.network_policies && settings.metrics_namespaces.is_empty() {
+        let what = "closed to other namespaces for the operator, for JMX without a password, and for resources without \
+                    metricsConfig; list the namespace of Prometheus in the chart's metricsNamespaces";
+        add(false, &"metrics", what);
     }
     inquiry.withdraw_key_requests();
     let version = adoption.members[0].original().and_then(|pod| Meta::of(&pod).annotation(VERSION).map(str::to_owned));

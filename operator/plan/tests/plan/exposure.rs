@@ -399,3 +399,18 @@ fn the_labels_and_annotations_of_a_broker_each_replace_their_template() {
     };
     assert_eq!([0, 1].map(has_template), [[false, true], [true, false]]);
 }
+
+#[test]
+fn a_broker_with_its_own_annotations_stays_private_unless_it_says_otherwise() {
+    let key = "service.beta.kubernetes.io/aws-load-balancer-scheme";
+    let own =
+        json!([{"broker": 0, "annotations": {"own": "a"}}, {"broker": 1, "annotations": {key: "internet-facing"}}]);
+    let configuration = json!({"perBrokerAnnotationsTemplate": {key: "internal"}, "brokers": own});
+    let ((mut kafka, mut pools), mut namespace) = (exposed("loadbalancer", &configuration), complete());
+    converge(&mut namespace, &mut kafka, &mut pools);
+    let scheme = |id: i32| {
+        let service = namespace.world.named(ObjectKind::Service, &format!("my-cluster-a-out-{id}")).unwrap();
+        service["metadata"]["annotations"][key].clone()
+    };
+    assert_eq!([0, 1].map(scheme), ["internal", "internet-facing"]);
+}

@@ -277,6 +277,18 @@ fn a_return_waits_only_while_kafka_would_refuse_changes_to_a_topic_and_the_clust
 }
 
 #[test]
+fn the_check_names_a_load_balancer_that_would_become_private() {
+    let Strimzi { namespace, kafka, pools, .. } = Strimzi::new();
+    let template = json!({"networking.gke.io/load-balancer-type": "Internal"});
+    let configuration =
+        json!({"perBrokerAnnotationsTemplate": template, "brokers": [{"broker": 3, "annotations": {}}]});
+    let kafka = with(&kafka, "/kafka/listeners/0/type", json!("loadbalancer"));
+    let kafka = with(&kafka, "/kafka/listeners/0/configuration", configuration);
+    let findings = adoption::preview(&kafka, &pools, &namespace.world, &namespace.settings, NOW).unwrap().findings;
+    assert!(findings.warnings.iter().any(|one| one.message.contains("inherits networking.gke.io")), "{findings:?}");
+}
+
+#[test]
 fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
     let mut start = Strimzi::new();
     start.ask("false");
@@ -284,6 +296,7 @@ fn an_obstacle_is_named_by_the_check_and_by_the_operator_and_nothing_changes() {
         adoption::preview(kafka, pools, &namespace.world, &namespace.settings, NOW).unwrap()
     };
     assert_eq!(check(&start).findings.refusals, []);
+    assert!(check(&start).changes.iter().any(|change| change.what.contains("metricsNamespaces")));
     assert_eq!(check(&start).changes.iter().filter(|change| change.object.starts_with("Pod ")).count(), 5);
     let refuses = |change: fn(&mut Strimzi), why: &str| {
         let mut cluster = start.clone();

@@ -5,7 +5,6 @@ use ottla_crds::raw::{Kafka, KafkaTopic, KafkaUser, RawResource};
 use ottla_model::tenancy::TENANTS;
 use ottla_model::{ObjectKind, names};
 use ottla_plan::model::TopicController;
-use ottla_plan::scrapers::OperatorPolicy;
 use ottla_plan::tenancy::Tenants;
 use ottla_plan::topics::replicas::Change;
 use ottla_plan::topics::tenant::plan_served_topic;
@@ -13,7 +12,6 @@ use ottla_plan::topics::usage::Usage;
 use ottla_plan::topics::{Control, ObservedTopic, TopicCommand, plan_topic};
 use ottla_plan::users::UserChange;
 use ottla_plan::users::tenant::confine;
-use ottla_plan::{Action, Settings};
 use ottla_vocabulary::Uuid;
 use serde_json::{Value, json};
 
@@ -115,46 +113,31 @@ fn a_grant_restarts_no_pod() {
 }
 
 #[test]
-fn tenants_cannot_reach_the_metrics_that_name_all_topics() {
-    let peers = |tenants: &str, scrapers: Option<&str>| {
-        let mut namespace = Namespace::default();
-        namespace.settings.metrics_namespaces.extend(scrapers.map(str::to_owned));
-        let objects = namespace.plan(&granting(tenants), &[]).objects;
-        let policy = objects.iter().find(|object| object.key.kind == ObjectKind::NetworkPolicy).unwrap();
-        let rules = policy.body["spec"]["ingress"].as_array().unwrap().iter();
-        Value::from_iter(rules.filter(|rule| rule["ports"][0]["port"] == 9404).map(|rule| rule["from"].clone()))
-    };
-    let others = "{key: kubernetes.io/metadata.name, operator: NotIn, values: [bank, shop]}";
-    let listed = "{key: kubernetes.io/metadata.name, operator: In, values: [monitoring]}";
-    let selecting =
-        |all: &[&str]| yaml(&format!("[[{{namespaceSelector: {{matchExpressions: [{}]}}}}]]", all.join(",")));
+fn metrics_are_closed_to_other_namespaces_unless_published_and_even_then_to_tenants() {
     let tenants = "[{namespace: shop}, {namespace: bank}]";
-    assert_eq!(peers(tenants, None), selecting(&[others]));
-    assert_eq!(peers(tenants, Some("monitoring")), selecting(&[listed, others]));
-    assert_eq!(peers("[]", Some("monitoring")), selecting(&[listed]));
-    assert_eq!(peers("[]", None), json!([null]));
-}
-
-#[test]
-fn the_operator_excludes_a_namespace_from_the_first_use_of_its_grant_until_the_grant_ends() {
-    for (metrics_namespaces, place) in [(Vec::new(), 0), (vec!["monitoring".to_owned(), "shop".to_owned()], 1)] {
-        let settings = Settings { metrics_namespaces, ..Settings::default() };
-        let mut policy = OperatorPolicy::default();
-        for (granted, (tenant, cluster), excluded) in [
-            ("monitoring shop", ("monitoring", "other/c"), json!(null)),
-            ("monitoring shop", ("shop", "team/c"), json!(["shop"])),
-            ("monitoring shop lab", ("lab", "team/c"), json!(["lab", "shop"])),
-            ("monitoring lab", ("shop", "team/c"), json!(["lab"])),
-        ] {
-            policy.tenants = [("team/c".to_owned(), Vec::from_iter(granted.split(' ').map(str::to_owned)))].into();
-            policy.retain_used_grants(&[(tenant.to_owned(), cluster.to_owned())].into());
-            if let Some(Action::Apply(written)) = policy.plan(&settings) {
-                policy.present = Some(written);
-            }
-            let body = policy.present.as_ref().map_or(&Value::Null, |present| &present.body);
-            let selector = &body["spec"]["ingress"][0]["from"][0]["namespaceSelector"];
-            assert_eq!(selector["matchExpressions"][place]["values"], excluded, "{granted}: {tenant}");
+    for (tenants, is_published, scraper, expected) in [
+        ("[]", false, None, "{operator: In, values: [kafka, ottla]}"),
+        (tenants, false, None, "{operator: In, values: [kafka, ottla]}"),
+        ("[]", true, None, "null"),
+        (tenants, true, None, "{operator: NotIn, values: [bank, shop]}"),
+        ("[]", false, Some("monitoring"), "{operator: In, values: [monitoring]}"),
+        (tenants, true, Some("monitoring"), "{operator: In, values: [monitoring]}"),
+    ] {
+        let (mut namespace, mut kafka) = (Namespace::default(), granting(tenants));
+        namespace.settings.metrics_namespaces.extend(scraper.map(str::to_owned));
+        if is_published {
+            kafka = with(&kafka, "/kafka/metricsConfig", yaml("{type: strimziMetricsReporter}"));
         }
+        let mut expected = yaml(&expected.replace("kafka", kafka.namespace()));
+        if !expected.is_null() {
+            expected["key"] = json!("kubernetes.io/metadata.name");
+            expected["values"].as_array_mut().unwrap().sort_by_key(Value::to_string);
+            expected = json!([{"namespaceSelector": {"matchExpressions": [expected]}}]);
+        }
+        let objects = namespace.plan(&kafka, &[]).objects;
+        let policy = objects.iter().find(|object| object.key.kind == ObjectKind::NetworkPolicy).unwrap();
+        let mut rules = policy.body["spec"]["ingress"].as_array().unwrap().iter();
+        assert_eq!(rules.find(|rule| rule["ports"][0]["port"] == 9404).unwrap()["from"], expected);
     }
 }
 

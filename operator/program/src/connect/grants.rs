@@ -58,12 +58,6 @@ impl Connect<'_> {
         let _permit = self.context.writes.acquire().await;
         let reviews = Api::<LocalSubjectAccessReview>::namespaced(self.context.client.clone(), namespace);
         let reviewed = reviews.create(&PostParams::default(), &review).await;
-        // Connectors keep running under a Role that was written for an earlier release.
-        if matches!(&reviewed, Err(kube::Error::Api(status)) if status.code == 403) {
-            let why = "the operator cannot check the workers' right to it, and so ignores its changes; allow the \
-                       operator to create localsubjectaccessreviews";
-            return Ok(Some(why.to_owned()));
-        }
         let reviewed = reviewed.attempt(|| format!("check the workers' right to Secret {secret}"))?;
         let is_allowed = reviewed.status.is_some_and(|status| status.allowed);
         Ok((!is_allowed).then(|| format!("ServiceAccount {account} may not get it; grant that with a Role")))

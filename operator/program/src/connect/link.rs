@@ -25,8 +25,6 @@ pub(super) struct Link {
     pub(super) api: Option<RestApi>,
     /// The CAs of the REST API, if it has TLS.
     pub(super) authorities: Option<String>,
-    /// See [`connector::Context::lacks_secret_provider`].
-    pub(super) lacks_secret_provider: bool,
     /// See [`connector::Context::shows_plugin_text`].
     pub(super) shows_plugin_text: bool,
     /// The number of ready workers. Plugins can change only when it does.
@@ -90,7 +88,6 @@ impl Link {
             service,
             api: reachable.map(|api| kept.unwrap_or_else(|| RestApi::trusting(&api.url, authorities.as_deref()))),
             authorities,
-            lacks_secret_provider: plan.api.as_ref().is_some_and(|api| api.lacks_secret_provider),
             shows_plugin_text: plan.api.as_ref().is_some_and(|api| api.shows_plugin_text),
             ready: reachable.map_or(0, |api| api.ready),
             wanted: plan.connectors.clone().or_else(|| plan.held.clone()),
@@ -117,7 +114,6 @@ impl Link {
             withheld: Vec::new(),
             secrets_delay: SECRETS_DELAY,
             sources,
-            lacks_secret_provider: self.lacks_secret_provider,
             shows_plugin_text: self.shows_plugin_text,
             workers_revision,
             is_held,

@@ -43,7 +43,6 @@ fn planned<'a>(server: &Server, context: &'a Context, service: Service) -> Conne
         service,
         api: Some(RestApi::new(&server.url())),
         authorities: None,
-        lacks_secret_provider: false,
         shows_plugin_text: false,
         ready: 1,
         wanted: None,

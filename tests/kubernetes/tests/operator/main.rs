@@ -10,7 +10,6 @@ mod console;
 mod election;
 mod healing;
 mod hold;
-mod own_policy;
 mod ownership;
 mod rebalances;
 mod tenants;

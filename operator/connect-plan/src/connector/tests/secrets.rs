@@ -196,18 +196,6 @@ fn a_revoked_secret_leaves_neither_its_hash_nor_its_value_in_the_status() {
 }
 
 #[test]
-fn a_connector_waits_until_all_workers_have_the_provider() {
-    let mut bench = bench(PASSWORD);
-    bench.context.lacks_secret_provider = true;
-    bench.pass();
-    assert_has(&bench.conditions(), "spec.config.url needs the provider strimzisecrets");
-    assert_eq!(bench.writes(), "");
-    bench.context.lacks_secret_provider = false;
-    bench.pass();
-    assert_eq!(bench.writes(), "create the connector");
-}
-
-#[test]
 fn an_error_that_may_quote_an_unread_secret_keeps_only_its_cause() {
     for (code, message, expected, is_deferred) in [
         (400, "Connector configuration is invalid: got hunter2", "is invalid: [hidden]", true),
@@ -216,7 +204,7 @@ fn an_error_that_may_quote_an_unread_secret_keeps_only_its_cause() {
     ] {
         let mut bench = bench(PASSWORD);
         bench.context.objects.clear();
-        bench.context.withheld = vec![("db".to_owned(), "the right cannot be checked".to_owned())];
+        bench.context.withheld = vec![("db".to_owned(), "it is not granted".to_owned())];
         bench.worker.errors.insert("create the connector", refused(code, message));
         let status = bench.pass().status.to_string();
         assert_has(&status, expected);

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use ottla_crds::Path;
 use ottla_model::document::{Place, plain_text};
-use ottla_model::finding::{Findings, Subject};
+use ottla_model::finding::{Finding, Findings, Reason, Subject};
 use ottla_model::names::{self, Keys};
 use ottla_vocabulary::NodeId;
 use serde_json::Value;
@@ -14,6 +14,40 @@ use serde_json::Value;
 use super::{Asked, check_host, filled, known_broker, shared_address};
 use crate::model::{Entrance, Exposure, ListenerType, Metadata, Node, Pool};
 use crate::validate::template;
+
+/// The annotations by which providers keep a load balancer or a route from the public, without their domains.
+const OF_PRIVACY: [&str; 29] = [
+    "address-pool",
+    "alibaba-cloud-loadbalancer-address-type",
+    "allowlist-source-range",
+    "aws-load-balancer-internal",
+    "aws-load-balancer-scheme",
+    "aws-load-balancer-security-groups",
+    // Without it, another controller creates the load balancer, whose default is public.
+    "aws-load-balancer-type",
+    "azure-allowed-ip-ranges",
+    "azure-allowed-service-tags",
+    "azure-deny-all-except-load-balancer-source-ranges",
+    "azure-load-balancer-internal",
+    "azure-load-balancer-internal-subnet",
+    "cce-load-balancer-internal-vpc",
+    "disable-public-network",
+    "do-loadbalancer-allow-rules",
+    "do-loadbalancer-network",
+    "ibm-load-balancer-cloud-provider-ip-type",
+    "ingress.class",
+    "internal",
+    "ip_allowlist",
+    "ip_whitelist",
+    "load-balancer-source-ranges",
+    "load-balancer-type",
+    "oci-load-balancer-internal",
+    "openstack-internal-load-balancer",
+    "qcloud-loadbalancer-internal-subnetid",
+    "scheme",
+    "scw-loadbalancer-private",
+    "whitelist-source-range",
+];
 
 /// Reads the settings for Services and routes. `template` is the cluster's template, where older versions kept some of
 /// them.
@@ -100,10 +134,26 @@ fn read_brokers(asked: &Asked<'_>, brokers: &[&Node], findings: &mut Findings) -
             entrance.metadata.labels = own.metadata.labels;
         }
         if ["annotations", "dnsAnnotations"].iter().any(|name| place.field(name).is_present()) {
-            entrance.metadata.annotations = own.metadata.annotations;
+            let template = std::mem::replace(&mut entrance.metadata.annotations, own.metadata.annotations);
+            keep_private(&mut entrance.metadata.annotations, template, &place, findings);
         }
     }
     entrances
+}
+
+/// Adds the template's annotations of [`OF_PRIVACY`] to those of a broker, unless it has its own value for one.
+fn keep_private(own: &mut Keys, mut template: Keys, broker: &Place<'_>, findings: &mut Findings) {
+    let is_of_privacy = |key: &str| key.split_once('/').is_some_and(|(_, name)| OF_PRIVACY.contains(&name));
+    template.retain(|key, _| is_of_privacy(key) && !own.contains_key(key));
+    for (key, value) in template {
+        let message = format!(
+            "{} inherits {key}: {value} from perBrokerAnnotationsTemplate, so that the broker does not become public; \
+             Strimzi leaves it out, so set another value there if the broker must stay public",
+            broker.path().field("annotations")
+        );
+        findings.notes.push(Finding { subject: Subject::Kafka, reason: Reason::Configuration, message });
+        own.insert(key, value);
+    }
 }
 
 /// Reads the settings for one Service and its route.

@@ -1,0 +1,40 @@
+//! Lets a migration log in to a SchemaRegistry of its own namespace, which demands a login if its Kafka does.
+//!
+//! The mirror gets the operator's token, because that works with every kind of login. This gives its author no new right:
+//! whoever writes a mirror can read all Secrets of the namespace.
+
+use ottla_crds::Kind;
+use ottla_plan::platform::Platform;
+
+use crate::model::Properties;
+use crate::names::{self, Names};
+use crate::references::References;
+
+/// The end of the name of a registry's Service, and of its pods before their number.
+const SUFFIX: &str = "-registry";
+
+/// Adds the token to a connector's settings for each such registry for which they have no login.
+pub(crate) fn add(config: &mut Properties, namespace: &str, platform: &Platform, references: &References<'_>) {
+    for side in ["source", "target"] {
+        let [url, login] = ["url", "user.info"].map(|key| format!("ottla.migration.{side}.registry.{key}"));
+        let Some(resource) = config.get(&url).and_then(|url| registry_at(url, namespace, platform)) else { continue };
+        let secret = Names { kind: Kind::SchemaRegistry, resource }.credentials();
+        if !config.contains_key(&login) && references.has_entry(&secret, names::REGISTRY_TOKEN_FILE) {
+            config.insert(login, format!("operator:{}", names::secret_entry(&secret, names::REGISTRY_TOKEN_FILE)));
+        }
+    }
+}
+
+/// Returns the name of the SchemaRegistry in `namespace` that would have this URL.
+fn registry_at<'a>(url: &'a str, namespace: &str, platform: &'a Platform) -> Option<&'a str> {
+    let (host, port) = url.trim().trim_end_matches('/').split_once("://")?.1.rsplit_once(':')?;
+    let port: u16 = port.parse().ok()?;
+    if let Some(machine) = platform.machine() {
+        let is_here = host == "localhost" || host.trim_matches(['[', ']']).parse() == Ok(machine.host);
+        let (socket, _) = machine.ports.iter().find(|(_, assigned)| is_here && **assigned == port)?;
+        return socket.pod.rsplit_once('-')?.0.strip_suffix(SUFFIX);
+    }
+    let (service, domain) = host.split_once('.').unwrap_or((host, namespace));
+    let is_own = domain.strip_prefix(namespace).is_some_and(|rest| ["", ".svc", ".svc.cluster.local"].contains(&rest));
+    service.strip_suffix(SUFFIX).filter(|name| is_own && ottla_model::names::is_valid(name))
+}
