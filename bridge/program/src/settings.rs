@@ -49,11 +49,17 @@ impl Settings {
     /// Reads the properties, and warns of those without effect.
     pub(crate) fn read(properties: Properties) -> Result<Settings> {
         let all: BTreeMap<_, _> = properties.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-        let config = defaults().with(&all).map_err(|why| anyhow!(why))?;
+        let mut config = defaults().with(&all).map_err(|why| anyhow!(why))?;
         let keys = Keys::new(properties);
         let kafka = keys.under("kafka.", Endpoint::honors);
         let is_tls = keys.flag("http.ssl.enable")?.unwrap_or(false);
         let logins = LoginSettings::read(&keys, "bridge.http.authentication", &kafka, is_tls)?;
+        if logins.lends_login(&kafka) && !all.contains_key("http.host") {
+            tracing::info!(
+                "listening only on loopback, because callers act with the bridge's login; http.host changes that"
+            );
+            "127.0.0.1".clone_into(&mut config.host);
+        }
         // A bridge that only acts for its callers needs no account.
         let is_anonymous = logins.is_required() && !kafka.contains("sasl.jaas.config");
         let endpoint = if is_anonymous { Endpoint::without_login } else { Endpoint::read }(&kafka, CLIENT_ID);
@@ -129,6 +135,27 @@ fn spelling(keys: &Keys, metrics: Metrics) -> Result<Spelling> {
             let rules = Rules::parse(&text).map_err(|why| anyhow!("{path}: {why}"))?;
             rules.warnings().iter().for_each(|warning| tracing::warn!("{path}: {warning}"));
             Ok(Spelling::Exporter(rules))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bridge_that_lends_its_login_listens_on_loopback_by_default() {
+        let own = "kafka.security.protocol=SASL_PLAINTEXT\nkafka.sasl.mechanism=PLAIN\n\
+                   kafka.sasl.jaas.config=a.PlainLoginModule required username=\"u\" password=\"p\";";
+        let of_callers = "bridge.http.authentication=basic\nbridge.http.authentication.allow.plaintext=true";
+        for (own, more, host) in [
+            ("", "", "0.0.0.0"),
+            (own, "", "127.0.0.1"),
+            (own, "http.host=0.0.0.0", "0.0.0.0"),
+            (own, of_callers, "0.0.0.0"),
+        ] {
+            let text = format!("kafka.bootstrap.servers=127.0.0.1:9092\n{own}\n{more}");
+            assert_eq!(Settings::read(Properties::parse(&text).unwrap()).unwrap().config.host, host, "{text}");
         }
     }
 }

@@ -24,6 +24,8 @@ pub struct WorkerSettings {
     pub creates_topics: bool,
     /// `listeners`, never empty.
     pub listeners: Vec<Listener>,
+    /// Whether `listeners` has its default, which is loopback because the REST API has no login.
+    pub has_default_listener: bool,
     /// `rest.advertised.host.name`.
     pub advertised_host: Option<String>,
     /// `rest.advertised.port`.
@@ -85,7 +87,7 @@ impl WorkerSettings {
                 .map(|millis| Duration::from_millis(millis.unsigned_abs()))
         };
         let port = number(file, "rest.advertised.port", 0, 0..=65_535)? as u16;
-        let listeners = text(file, "listeners").unwrap_or("http://:8083").split(',');
+        let listeners = text(file, "listeners").unwrap_or("http://127.0.0.1:8083").split(',');
         let metrics_key = "prometheus.metrics.reporter.listener";
         let mut settings = WorkerSettings {
             group_id: required(file, "group.id")?,
@@ -94,6 +96,7 @@ impl WorkerSettings {
             status_topic: InternalTopic::read(file, "status", 5)?,
             creates_topics: is_enabled(file, "internal.topics.automatic.creation.enable")?,
             listeners: listeners.map(|url| Listener::read("listeners", url)).collect::<Result<_, _>>()?,
+            has_default_listener: text(file, "listeners").is_none(),
             advertised_host: text(file, "rest.advertised.host.name").map(str::to_owned),
             advertised_port: (port != 0).then_some(port),
             metrics_listener: text(file, metrics_key).map(|url| Listener::read(metrics_key, url)).transpose()?,
@@ -198,6 +201,11 @@ mod tests {
         );
         let listeners = [Listener { host: Some("[::1]".to_owned()), port: 1 }, Listener { host: None, port: 2 }];
         assert_eq!(settings.listeners, listeners);
+    }
+
+    #[test]
+    fn the_rest_api_is_on_loopback_by_default() {
+        assert_eq!(read("").unwrap().listeners, [Listener { host: Some("127.0.0.1".to_owned()), port: 8083 }]);
     }
 
     #[test]

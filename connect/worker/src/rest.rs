@@ -79,7 +79,8 @@ pub(crate) fn listen(api: &Arc<Api>, settings: &WorkerSettings, background: &mut
         background.spawn(server().serve(socket, Stop::default(), move |request| respond(Arc::clone(&api), request)));
     }
     let listening = settings.listeners[0].host.clone().filter(|host| !["0.0.0.0", "[::]"].contains(&host.as_str()));
-    let host = settings.advertised_host.clone().or(listening);
+    // Workers on several machines must not share an id.
+    let host = settings.advertised_host.clone().or(listening.filter(|_| !settings.has_default_listener));
     let host = host.unwrap_or_else(|| rustix::system::uname().nodename().to_string_lossy().into_owned());
     let port = port.expect("there is a listener");
     Ok(if host.parse::<std::net::Ipv6Addr>().is_ok() { format!("[{host}]:{port}") } else { format!("{host}:{port}") })

@@ -64,12 +64,22 @@ impl Config {
         let rule = "a list of http://HOST:PORT or https://HOST:PORT";
         let listeners =
             keys.convert("listeners", rule, |text| text.split(',').map(listener).collect::<Option<Vec<_>>>())?;
-        let listeners = listeners.unwrap_or_else(|| vec![Origin { host: String::new(), port: 8081, is_tls: false }]);
+        let is_default = listeners.is_none();
+        let mut listeners =
+            listeners.unwrap_or_else(|| vec![Origin { host: String::new(), port: 8081, is_tls: false }]);
         let plaintext = |text: &str| listener(text).filter(|origin| !origin.is_tls);
         let kafka = keys.under("kafkastore.", Endpoint::honors);
         let endpoint = Endpoint::read(&kafka, "ottla-registry").map_err(|why| anyhow!("kafkastore.{why}"))?;
         let mut login = LoginSettings::read(keys, LOGIN, &kafka, listeners.iter().all(|listener| listener.is_tls))?;
         login.admin_token = keys.text("ottla.admin.token").map(Secret::new);
+        // Replicas on several machines must not share an identity, so it never has the default of loopback.
+        let identity = identity(keys, &listeners)?;
+        if is_default && login.lends_login(&kafka) {
+            tracing::info!(
+                "listening only on loopback, because callers act with the registry's login; listeners changes that"
+            );
+            "127.0.0.1".clone_into(&mut listeners[0].host);
+        }
         let has_tls = listeners.iter().any(|listener| listener.is_tls);
         Ok(Config {
             management: keys.convert("management.listener", "http://HOST:PORT", plaintext)?,
@@ -79,7 +89,7 @@ impl Config {
             topic: topic(keys)?,
             // Longer than the brokers need to replace a partition's leader. Confluent's default is half a second.
             timeout: millis(keys, "kafkastore.timeout.ms", 15_000)?,
-            identity: identity(keys, &listeners)?,
+            identity,
             group: group(keys, &endpoint)?,
             api: api(keys)?,
             listeners,
@@ -210,6 +220,19 @@ mod tests {
         assert!(config.api.refuses_sensitive);
         assert_eq!(config.transactional_id(), "schema-registry-_schemas");
         assert_eq!(keys.unused(), ["debug", "kafkastore.linger.ms"]);
+    }
+
+    #[test]
+    fn a_registry_that_lends_its_login_listens_on_loopback_by_default() {
+        let own = "kafkastore.bootstrap.servers=kafka:9092\nkafkastore.security.protocol=SASL_PLAINTEXT\n\
+                   kafkastore.sasl.mechanism=PLAIN\n\
+                   kafkastore.sasl.jaas.config=a.PlainLoginModule required username=\"u\" password=\"p\";";
+        let of_callers = "authentication.method=basic\nauthentication.method.allow.plaintext=true";
+        for (own, more, host) in
+            [("", "", ""), (own, "", "127.0.0.1"), (own, "listeners=http://:8081", ""), (own, of_callers, "")]
+        {
+            assert_eq!(Config::read(&keys(&format!("{own}\n{more}"))).unwrap().listeners[0].host, host, "{more}");
+        }
     }
 
     #[test]

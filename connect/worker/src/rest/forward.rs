@@ -53,7 +53,7 @@ async fn send(address: &str, call: &Call) -> Result<Response, Refusal> {
     match Peers::default().forward(&owner, request, super::REQUEST_TIME_MAX).await {
         // Nothing has been sent, and the group replaces a dead worker within seconds. So the client should retry.
         Err(ForwardError::Unreachable(_, why)) => {
-            let remedy = "if this lasts, check that worker's rest.advertised.host.name";
+            let remedy = "if this lasts, check that worker's listeners and rest.advertised.host.name";
             let message = format!("Cannot forward the request to the worker {address}: {why}; {remedy}");
             Err(Refusal::new(StatusCode::CONFLICT, message))
         }
