@@ -115,7 +115,7 @@ fn check_evictions_wait(namespace: &Namespace, bootstrap: &str, pod: &str) {
 }
 
 /// Deletes a pod and its PersistentVolume, and waits until the operator has given the node a new one.
-fn lose_volume(namespace: &Namespace, pod: &str) {
+pub(crate) fn lose_volume(namespace: &Namespace, pod: &str) {
     namespace.ask(&["annotate", &kafka(), "ottla.io/healing-graces=volume=1s"]).unwrap();
     let claim = format!("pvc/data-{pod}");
     let before = namespace.get(&claim).unwrap();

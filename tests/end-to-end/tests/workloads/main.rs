@@ -15,5 +15,5 @@ mod listeners;
 mod mirror;
 mod safety_net;
 mod scenarios;
-mod tenants;
+mod strangers;
 mod tutorial;
