@@ -3,7 +3,7 @@
 //! A URL on the command line comes first, then the settings of the chosen cluster, then the servers of `ottla up`. A
 //! stored login never goes to a URL from the command line.
 
-mod local;
+pub(crate) mod local;
 pub(crate) mod owners;
 
 use std::path::Path;

@@ -89,7 +89,7 @@ pub(super) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         let mut admin = connect(state, &arguments.target).await?;
         let (migration, others) = arguments.which.one(&mut admin).await?;
         if arguments.finish {
-            Box::pin(ending::finish(&mut admin, migration, others, arguments)).await
+            Box::pin(ending::finish(&mut admin, migration, others, state, arguments)).await
         } else if arguments.force {
             Box::pin(force(state, &mut admin, &migration.unwrap_or_default(), others, arguments)).await
         } else {

@@ -32,6 +32,8 @@ pub(super) struct NewRegistry {
 pub(super) struct RegistryAccess {
     pub(super) url: String,
     pub(super) user_info: Option<String>,
+    /// The token of a registry of `ottla up`. The operator gives it to the mirror, so it belongs in no manifest.
+    pub(super) token: Option<String>,
     /// The trusted CAs, as PEM text.
     pub(super) certificates: Option<String>,
 }
@@ -63,17 +65,25 @@ impl NewRegistry {
     ///
     /// # Errors
     /// If its URL or its trust store is invalid.
-    pub(super) fn open(&self, target: &Target, default_url: Option<&str>) -> Result<Option<Registry>> {
-        self.access(target, default_url)?.map(|access| access.open()).transpose()
+    pub(super) fn open(&self, state: &Path, target: &Target, default_url: Option<&str>) -> Result<Option<Registry>> {
+        self.access(state, target, default_url)?.map(|access| access.open()).transpose()
     }
 
     /// Like [`NewRegistry::open`], without a client. As in `ottla schemas`, a stored login goes only to the stored URL.
-    pub(super) fn access(&self, target: &Target, default_url: Option<&str>) -> Result<Option<RegistryAccess>> {
+    pub(super) fn access(
+        &self,
+        state: &Path,
+        target: &Target,
+        default_url: Option<&str>,
+    ) -> Result<Option<RegistryAccess>> {
         let given = self.registry.as_deref();
         let stored = RegistryAccess::read(&target.properties()?.0)?;
         let stored = stored.filter(|stored| given.is_none_or(|url| url == stored.url));
         let url = given.or(default_url).filter(|url| !url.is_empty());
-        Ok(stored.or_else(|| Some(RegistryAccess { url: url?.to_owned(), user_info: None, certificates: None })))
+        let named =
+            |url: &str| RegistryAccess { url: url.to_owned(), user_info: None, token: None, certificates: None };
+        let Some(access) = stored.or_else(|| url.map(named)) else { return Ok(None) };
+        Ok(Some(RegistryAccess { token: services::local::token_at(state, &access.url)?, ..access }))
     }
 }
 
@@ -92,12 +102,13 @@ impl RegistryAccess {
         };
         let login = keys.get("username").zip(keys.get("password"));
         let user_info = login.map(|(user, password)| format!("{user}:{password}"));
-        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, certificates }))
+        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, token: None, certificates }))
     }
 
     /// Returns a client. Nothing is contacted yet.
     pub(super) fn open(&self) -> Result<Registry> {
-        Registry::new(&self.url, self.user_info.as_deref(), self.certificates.as_deref())
+        let login = self.user_info.clone().or_else(|| Some(format!("operator:{}", self.token.as_ref()?)));
+        Registry::new(&self.url, login.as_deref(), self.certificates.as_deref())
             .map_err(|why| anyhow!("schema registry: {why}"))
     }
 }

@@ -157,7 +157,8 @@ async fn compare(state: &Path, arguments: &Arguments) -> Result<(Findings, usize
     let has_schemas = skipped.iter().any(|topic| source::selects_schemas(&comparison.settings, &topic.name));
     if url.is_some() || properties.contains_key("schema.registry.url") || has_schemas {
         let subjects = subjects_of(topics.iter().map(|topic| &topic.name));
-        let result = Box::pin(compare_schemas(&properties, url, &subjects, arguments, &mut comparison.findings)).await;
+        let result =
+            Box::pin(compare_schemas(state, &properties, url, &subjects, arguments, &mut comparison.findings)).await;
         comparison.findings.checked("schema", "", result);
     }
     Box::pin(records::compare(&mut comparison, &pairs, &status)).await;
@@ -271,6 +272,7 @@ fn take<T>(answers: &mut Answers<T>, name: &str) -> Result<T> {
 }
 
 async fn compare_schemas(
+    state: &Path,
     properties: &Config,
     url: Option<&str>,
     subjects: &[String],
@@ -278,7 +280,8 @@ async fn compare_schemas(
     findings: &mut Findings,
 ) -> Result<()> {
     let old = source::registry(properties)?.context("the file of --from must have the old schema.registry.url")?;
-    let new = arguments.registry.open(&arguments.target, url)?.context("--registry must name the new registry")?;
+    let new =
+        arguments.registry.open(state, &arguments.target, url)?.context("--registry must name the new registry")?;
     let old = old.read(subjects).await.map_err(anyhow::Error::msg).context("cannot read the old registry")?;
     let new = new.read(&old.subjects()).await.map_err(anyhow::Error::msg).context("cannot read the new registry")?;
     let differences = old.compare(&new);

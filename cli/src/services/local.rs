@@ -24,6 +24,19 @@ pub(super) fn registries(state: &Path, target: &Target) -> Result<Known> {
     of_cluster(state, target, &view, known)
 }
 
+/// Returns the operator's token for the registry at a URL, if `ottla up` runs one there that demands a login.
+pub(crate) fn token_at(state: &Path, url: &str) -> Result<Option<String>> {
+    let url = url.trim_end_matches('/').replace("://localhost:", "://127.0.0.1:");
+    for one in running(state)?.servers.iter().filter(|one| one.kind == Kind::SchemaRegistry) {
+        if let Some(api) =
+            RegistryApi::within(&folder::world(state, one.namespace())?, one).filter(|api| api.url == url)
+        {
+            return Ok(api.token);
+        }
+    }
+    Ok(None)
+}
+
 /// Returns the groups of workers, including those of mirrors.
 pub(super) fn connects(state: &Path, target: &Target) -> Result<Known> {
     let view = running(state)?;

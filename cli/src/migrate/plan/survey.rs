@@ -86,7 +86,7 @@ pub(super) async fn observe(
     let old = Box::pin(observe_old(&mut source, &topics, settings, findings)).await.context(OLD)?;
     let new = Box::pin(observe_new(state, arguments, &mut target)).await.context(NEW)?;
     let has_schemas = old.skipped_topics.iter().any(|name| source::selects_schemas(settings, name));
-    let new_registry = arguments.registry.access(&arguments.target, None)?;
+    let new_registry = arguments.registry.access(state, &arguments.target, None)?;
     let registries = match (RegistryAccess::read(&old.properties)?, new_registry) {
         (Some(from), Some(to)) => {
             Box::pin(compare_schemas(&from, &to, findings)).await?;

@@ -60,6 +60,7 @@ pub(super) async fn finish(
     admin: &mut Admin,
     found: Option<Migration>,
     others: Vec<Migration>,
+    state: &Path,
     arguments: &Arguments,
 ) -> Result<()> {
     // With `--source`, a migration whose status topic was deleted can be finished too.
@@ -81,7 +82,7 @@ pub(super) async fn finish(
     let url = config.get(REGISTRY_URL).map(String::as_str).filter(|url| !url.is_empty());
     // The mode of a registry that took no part is its owner's choice.
     if (url.is_some() || !has_topic)
-        && let Some(registry) = arguments.registry.open(&arguments.target, url)?
+        && let Some(registry) = arguments.registry.open(state, &arguments.target, url)?
     {
         let opened = Box::pin(registry.open()).await.map_err(anyhow::Error::msg);
         opened.context("cannot open the new registry for writes (--registry names another address)")?;

@@ -5,6 +5,7 @@
 mod connect;
 mod listeners;
 mod manifests;
+mod registry;
 mod scenarios;
 mod up;
 mod users;
