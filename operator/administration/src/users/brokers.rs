@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::{Filter, Permission, Rule};
 use ottla_client::admin::acls::{ALL, exactly};
-use ottla_client::admin::credentials::NewCredential;
+use ottla_client::admin::credentials::{Credential, NewCredential};
 use ottla_client::admin::quotas::{QuotaEntity, USER, user_entity};
 use ottla_client::{Admin, ClientError, Effect};
 use ottla_model::users::name_of;
@@ -231,10 +231,13 @@ impl KnownUsers {
                 None => {}
             }
         }
+        let replaces = set.iter().any(|(name, ..)| self.has_password(name) == Ok(true));
+        let stored = if replaces { admin.stored_credentials().await? } else { Vec::new() };
+        let stored = stored.into_iter().filter(|(_, mechanism, _)| *mechanism == MECHANISM);
+        let set = derive(&set, stored.map(|(name, _, credential)| (name, credential)).collect()).await;
         if set.is_empty() && delete.is_empty() {
             return Ok(Refused::new());
         }
-        let set = derive(&set).await;
         let mut answers = admin.alter_scram_credentials(&set, &delete).await?;
         let is_gone =
             |error: &ClientError| matches!(error, ClientError::Refused { code: ErrorCode::ResourceNotFound, .. });
@@ -291,17 +294,28 @@ pub(crate) async fn change_one(access: &Access, name: &str, change: &UserChange)
     refused.into_values().next().map_or(Ok(()), Err)
 }
 
-/// Derives credentials from names, passwords and salts, on several threads.
-async fn derive(passwords: &[(&String, &Secret, &String)]) -> Vec<NewCredential> {
+/// Derives credentials from names, passwords and salts, on several threads. Leaves out a password that is `stored` already,
+/// because brokers would take its new salt for a new password, and revoke the user's delegation tokens.
+async fn derive(
+    passwords: &[(&String, &Secret, &String)],
+    mut stored: BTreeMap<String, Credential>,
+) -> Vec<NewCredential> {
     let mut credentials = Vec::new();
     for part in passwords.chunks(COMPUTED_MAX) {
         let mut running = Vec::new();
         for &(name, password, salt) in part {
             let (name, password, salt) = (name.clone(), password.clone(), salt.clone().into_bytes());
-            running.push(tokio::task::spawn_blocking(move || NewCredential::new(&name, MECHANISM, &password, salt)));
+            // Apache Kafka does not report keys.
+            let old = stored.remove(&name).filter(|old| !old.stored_key.is_empty() && 0 < old.iterations);
+            running.push(tokio::task::spawn_blocking(move || {
+                let is_same = old.is_some_and(|old| {
+                    old == Credential::of_password(MECHANISM, password.reveal(), old.salt.clone(), old.iterations)
+                });
+                (!is_same).then(|| NewCredential::new(&name, MECHANISM, &password, salt))
+            }));
         }
         for credential in running {
-            credentials.push(credential.await.expect("hashing a password does not panic"));
+            credentials.extend(credential.await.expect("hashing a password does not panic"));
         }
     }
     credentials
@@ -365,6 +379,16 @@ mod tests {
             assert_eq!(can_be_kafka_user(principal), name_of(principal).is_some(), "{principal}");
         }
         assert!(!can_be_kafka_user("User:ANONYMOUS"));
+    }
+
+    #[tokio::test]
+    async fn an_unchanged_password_is_not_set_again() {
+        let (name, salt) = ("alice".to_owned(), "new salt".to_owned());
+        let stored = Credential::of_password(MECHANISM, "pencil", b"old salt".into(), 4096);
+        for (password, count) in [("pencil", 0), ("pen", 1)] {
+            let stored = BTreeMap::from([(name.clone(), stored.clone())]);
+            assert_eq!(derive(&[(&name, &Secret::new(password), &salt)], stored).await.len(), count, "{password}");
+        }
     }
 
     #[test]
