@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use anyhow::Result;
 use aws_lc_rs::digest::{SHA256, digest};
@@ -20,9 +21,14 @@ use tokio::time::Instant;
 /// which calls that wait for their turn give up.
 const POLICY: &str = "opa.authorizer.url.policy";
 
+/// How long after its expiry a decision counts as in use. With the default expiry, an outage then revives no right that was
+/// revoked more than 30 seconds earlier.
+const IN_USE_MAX: Duration = Duration::from_secs(10);
+
 pub(crate) struct Opa {
     engine: Engine,
     allows_on_error: bool,
+    outlasts_outage: bool,
     cache: Mutex<Cache>,
     connector: Connector,
     /// True if an error is reported under [`POLICY`].
@@ -51,7 +57,7 @@ struct Cache {
     recent: HashMap<Key, (bool, Instant)>,
     older: HashMap<Key, (bool, Instant)>,
     generation_max: usize,
-    expiry: std::time::Duration,
+    expiry: Duration,
 }
 
 impl Opa {
@@ -79,7 +85,8 @@ impl Opa {
         };
         let cache = Mutex::new(Cache::new(config.cache_max, config.cache_expiry));
         let (connector, is_policy_failing) = (connector.clone(), AtomicBool::new(false));
-        Ok(Arc::new(Opa { engine, allows_on_error: config.allows_on_error, cache, connector, is_policy_failing }))
+        let OpaConfig { allows_on_error, outlasts_outage, .. } = *config;
+        Ok(Arc::new(Opa { engine, allows_on_error, outlasts_outage, cache, connector, is_policy_failing }))
     }
 
     fn key(&self, caller: &Caller<'_>, action: &Action) -> Key {
@@ -135,10 +142,12 @@ impl Policy for Opa {
     fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> PendingRuling<'a> {
         Box::pin(async move {
             let key = self.key(caller, action);
+            let in_use = if self.outlasts_outage { self.cache.lock().in_use(&key, Instant::now()) } else { None };
             let allows = match self.evaluate(input(caller, action)).await {
                 Ok(allows) => allows,
                 Err(Failure::Policy) => return Ok(Ruling::Deny("OpaPolicyError")),
-                Err(Failure::Server) => return Err(Ruling::of(self.allows_on_error, "OpaUnavailable")),
+                // Otherwise even a restart of the server would fail running clients, which do not retry a denial.
+                Err(Failure::Server) => in_use.ok_or_else(|| Ruling::of(self.allows_on_error, "OpaUnavailable"))?,
             };
             self.cache.lock().insert(key, allows, Instant::now());
             Ok(Ruling::of(allows, "OpaPolicy"))
@@ -168,13 +177,22 @@ fn input(caller: &Caller<'_>, action: &Action) -> Value {
 }
 
 impl Cache {
-    fn new(entries_max: u32, expiry: std::time::Duration) -> Cache {
+    fn new(entries_max: u32, expiry: Duration) -> Cache {
         Cache { recent: HashMap::new(), older: HashMap::new(), generation_max: entries_max as usize / 2, expiry }
     }
 
     fn get(&self, key: &Key, now: Instant) -> Option<bool> {
+        self.younger_than(self.expiry, key, now)
+    }
+
+    /// Like [`Cache::get`], but also returns a decision that has just expired.
+    fn in_use(&self, key: &Key, now: Instant) -> Option<bool> {
+        self.younger_than(self.expiry + IN_USE_MAX, key, now)
+    }
+
+    fn younger_than(&self, age: Duration, key: &Key, now: Instant) -> Option<bool> {
         let (allows, decided) = self.recent.get(key).or_else(|| self.older.get(key))?;
-        (now.duration_since(*decided) < self.expiry).then_some(*allows)
+        (now.duration_since(*decided) < age).then_some(*allows)
     }
 
     fn insert(&mut self, key: Key, allows: bool, now: Instant) {
@@ -189,8 +207,6 @@ impl Cache {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]

@@ -23,9 +23,10 @@ allow := true if input.action.resourcePattern.name == "disputed"
 "#;
 const ALLOW_ALL: &str = "package kafka.authz\nallow := true\n";
 
-/// Returns the services of two nodes. The second has `allow.on.error`.
+/// Returns the services of two nodes whose decisions outlast a test. The second has `allow.on.error`.
 async fn strict_and_lenient(url: &str) -> [Services; 2] {
-    [start(&opa(url)).await.unwrap(), start(&(opa(url) + "opa.authorizer.allow.on.error=true")).await.unwrap()]
+    let strict = opa(url) + "opa.authorizer.cache.expire.after.seconds=3600\n";
+    [start(&strict).await.unwrap(), start(&(strict + "opa.authorizer.allow.on.error=true")).await.unwrap()]
 }
 
 /// Checks the rulings of [`POLICY`].
@@ -85,6 +86,27 @@ async fn opa_decides_and_an_outage_denies_unless_that_is_waived() {
     check_outage(&nodes).await;
     provider.serve("/allow", |_| (200, json!({"result": true})));
     check_return(&nodes).await;
+}
+
+#[tokio::test]
+async fn by_default_a_decision_lasts_twenty_seconds_or_through_an_outage() {
+    let provider = Provider::start(None);
+    let url = provider.url("/allow");
+    let (usual, chosen) = (opa(&url), opa(&url) + "opa.authorizer.cache.expire.after.seconds=20");
+    let (usual, chosen) = (start(&usual).await.unwrap(), start(&chosen).await.unwrap());
+    let (allowed, denied) = (Ruling::Allow("OpaPolicy"), Ruling::Deny("OpaPolicy"));
+    for (status, result, expected) in [
+        (200, true, [allowed, allowed]),
+        (503, false, [allowed, Ruling::Deny("OpaUnavailable")]),
+        (200, false, [denied, denied]),
+    ] {
+        provider.serve("/allow", move |_| (status, json!({ "result": result })));
+        assert_eq!([reads(&usual, "alice", "orders").await, reads(&chosen, "alice", "orders").await], expected);
+        // A clock that stayed paused would jump to the timeouts of the calls.
+        tokio::time::pause();
+        tokio::time::advance(std::time::Duration::from_secs(20)).await;
+        tokio::time::resume();
+    }
 }
 
 #[tokio::test]
