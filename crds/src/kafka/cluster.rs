@@ -117,7 +117,7 @@ pub struct Authorization {
     pub enable_metrics: Option<bool>,
     /// keycloak: sends an Accept header; true by default
     pub include_accept_header: Option<bool>,
-    /// keycloak: time between refreshes of grants; 60 by default
+    /// keycloak: time between refreshes of grants; 20 by default
     #[schemars(range(min = 0))]
     pub grants_refresh_period_seconds: Option<i64>,
     /// keycloak: refreshes at a time; 5 by default
@@ -139,7 +139,7 @@ pub struct Authorization {
     pub initial_cache_capacity: Option<i64>,
     /// opa: cached decisions; 50000 by default
     pub maximum_cache_size: Option<i64>,
-    /// opa: how long a decision is cached; an hour by default
+    /// opa: how long a decision is cached; 20 seconds by default
     pub expire_after_ms: Option<i64>,
 }
 
