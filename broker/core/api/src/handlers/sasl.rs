@@ -199,7 +199,7 @@ impl Attempt<'_> {
         }
         let progress = match (std::mem::take(&mut login.state), mechanism) {
             (State::Challenged(_, user, basis, challenged), _) => {
-                self.verify(&user, basis, challenged, message).map_err(|error| (Some(user), error))
+                self.verify(&user, *basis, challenged, message).map_err(|error| (Some(user), error))
             }
             (_, SaslMechanism::Scram(scram)) => self.challenge(exchange, scram, message),
             (_, SaslMechanism::Plain) if enabled.oauth.is_none() => self.check_password(enabled, message),
@@ -254,7 +254,7 @@ impl Attempt<'_> {
             (credential, Basis::Scram { account, created_at, password })
         };
         let (challenge, challenged) = first.challenge(mechanism, &credential, &random_text(self.random));
-        Ok(Progress::Challenge(challenge, State::Challenged(exchange, user, basis, challenged)))
+        Ok(Progress::Challenge(challenge, State::Challenged(exchange, user, Box::new(basis), challenged)))
     }
 
     /// Handles a GSSAPI message.

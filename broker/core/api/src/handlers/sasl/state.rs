@@ -33,7 +33,7 @@ pub(super) enum State {
     /// Waiting for the client's first message.
     Chosen(Exchange),
     /// Waiting for the client's SCRAM proof.
-    Challenged(Exchange, String, Basis, Challenged),
+    Challenged(Exchange, String, Box<Basis>, Challenged),
     /// Waiting for the client's next GSSAPI message.
     Negotiating(Exchange, Box<dyn Negotiation>),
 }
