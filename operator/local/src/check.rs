@@ -231,6 +231,8 @@ fn plan(
                     unanswered.push(question.clone());
                     answer
                 }
+                // Pod templates have an id of these passwords, and the same manifests must give the same objects.
+                None if is_for_passwords(&question) => Answer::PrivateKey(PrivateKey::fixed_sample()),
                 // The key is never used, so a cheap one will do.
                 None => Answer::PrivateKey(PrivateKey::sample()?),
             };
@@ -239,6 +241,11 @@ fn plan(
         plan = make(&world);
     }
     Ok(Planned { kind, resource: title(kind.name(), namespace, name), plan, unanswered, connectors: Vec::new() })
+}
+
+/// Returns whether a question asks for the key from which the passwords of a pool's nodes are derived.
+fn is_for_passwords(question: &Question) -> bool {
+    matches!(question, Question::PrivateKey { holder, .. } if holder.ends_with("-node-passwords"))
 }
 
 /// Splits the message of a condition into the findings that were joined in it. Each starts with a field or is about a

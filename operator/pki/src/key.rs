@@ -10,6 +10,14 @@ use rcgen::{
 
 use crate::fault::{CryptoError, Problem};
 
+/// The key of [`PrivateKey::fixed_sample`].
+const FIXED_SAMPLE: &str = "-----BEGIN PRIVATE KEY-----
+MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgZo902MUd4WAsmvbk
+wc36BnVXMRftdop/4qoyrpZS8IehRANCAATR38HhrdA+9NcFqqBxSX9hCzrRKy7v
+9Zy3yMUmDNRnVgQnZwcc5FaeizWfifXIhnaGwC0InBjytjG89K/ok316
+-----END PRIVATE KEY-----
+";
+
 /// The kind and size of a new key. The sizes of RSA keys are Strimzi's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum KeySize {
@@ -62,6 +70,12 @@ impl PrivateKey {
     /// When the system's random source fails.
     pub fn sample() -> Result<PrivateKey, CryptoError> {
         PrivateKey::elliptic()
+    }
+
+    /// Returns the same key every time. It protects nothing, and makes the results of dry runs and tests repeatable.
+    #[must_use]
+    pub fn fixed_sample() -> PrivateKey {
+        PrivateKey::read(FIXED_SAMPLE.as_bytes()).unwrap_or_else(|_| unreachable!("the constant is a key"))
     }
 
     /// Reads the first private key of a PEM file; other sections, such as `EC PARAMETERS`, are skipped.

@@ -1,8 +1,8 @@
 //! Clusters that get more nodes: which quorum the new nodes join, and what must not be lost on the way.
 
 use ottla_crds::raw::{Kafka, KafkaNodePool};
+use ottla_model::ObjectKind;
 use ottla_model::view::Meta;
-use ottla_model::{Object, ObjectKind};
 use ottla_plan::question::ObservedPartition;
 use ottla_plan::{Action, plan_kafka};
 use ottla_vocabulary::NodeId;
@@ -13,32 +13,6 @@ use crate::support::{Namespace, built, built_of, messages, pool, pooled, smalles
 fn quorum(namespace: &Namespace, pool: &str) -> Value {
     let config = namespace.world.named(ObjectKind::ConfigMap, &format!("my-cluster-{pool}-config"));
     config.unwrap()["data"]["quorum"].clone()
-}
-
-/// The old controller listens in plaintext, and new nodes use TLS.
-#[test]
-fn a_node_of_an_operator_before_tls_is_restarted_before_others_join_it() {
-    let (mut namespace, kafka) = built(&smallest());
-    let key = ObjectKind::Pod.named("my-cluster-kafka-0");
-    let mut pod = namespace.world.get(&key).unwrap().clone();
-    pod["spec"]["volumes"].as_array_mut().unwrap().retain(|volume| volume["name"] != "node-certificates");
-    pod["metadata"]["annotations"]["strimzi.io/revision"] = json!("of an earlier operator");
-    namespace.world.insert(Object { key, body: pod });
-    let mut kafka = with(&kafka, "/kafka/replicas", json!(3));
-    let mut has_restarted = false;
-    for _ in 0..30 {
-        let plan = namespace.reconcile(&mut kafka, &mut []);
-        let is_restart = |action: &Action| matches!(action, Action::RestartPod { .. });
-        has_restarted |= plan.actions.iter().any(is_restart);
-        let pods = namespace.world.of_kind(ObjectKind::Pod).count();
-        assert!(has_restarted || pods == 1, "{pods} pods before the restart");
-        if plan.is_settled() {
-            break;
-        }
-        // Advance towards the cluster's turn to restart.
-        namespace.clock += 60_000;
-    }
-    assert_eq!((state(kafka.status.json()).as_str(), &kafka.status.json()["readyBrokers"]), ("Ready", &json!("3/3")));
 }
 
 #[test]

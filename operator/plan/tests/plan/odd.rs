@@ -169,12 +169,17 @@ fn no_value_of_replicas_set_by_hand_outlasts_a_lost_config_map() {
     let (mut namespace, mut kafka) = built_of(&mut pools);
     pools[0].metadata.annotations = None;
     let before = shown(&namespace.world);
+    let passwords = ObjectKind::Secret.named("my-cluster-dual-node-passwords");
     let key = ObjectKind::StatefulSet.named("my-cluster-dual");
     let mut body = namespace.world.get(&key).unwrap().clone();
     body["spec"]["replicas"] = json!(if is_long_run() { i32::MAX } else { 12 });
     namespace.world.insert(Object { key, body });
     namespace.world.remove(&ObjectKind::ConfigMap.named("my-cluster-dual-config")).unwrap();
     namespace.converge(&mut kafka, &mut pools);
+    // The passwords of removed nodes stay on purpose.
+    namespace.edit(passwords, |secret| {
+        secret["data"].as_object_mut().unwrap().retain(|entry, _| entry == "seed" || entry == "my-cluster-dual-7");
+    });
     assert_eq!(shown(&namespace.world), before);
 }
 

@@ -60,7 +60,7 @@ fn every_possible_conflict_is_looked_up_before_anything_is_created() {
     assert!(is_asked(ObjectKind::Secret, "my-cluster-cluster-ca"));
     let is_secret = |question: &Question| matches!(question, Question::Object(key) if key.kind == ObjectKind::Secret);
     let asked = plan(&listed(&built)).questions;
-    assert!(asked.len() == 6 && asked.iter().all(is_secret), "a cluster that stands asks for its Secrets: {asked:?}");
+    assert!(asked.len() == 8 && asked.iter().all(is_secret), "a cluster that stands asks for its Secrets: {asked:?}");
 }
 
 fn partition(in_sync: &[i32]) -> ObservedPartition {

@@ -111,6 +111,6 @@ fn the_keys_of_strimzis_plugin_apply_unless_the_manifest_has_quotas() {
 fn shared_quotas(plan: &Plan) -> SharedQuotaConfig {
     let file =
         plan.objects.iter().find_map(|one| one.body["data"]["my-cluster-kafka-0.tls.properties"].as_str()).unwrap();
-    assert!(!file.contains("callback.class"), "a broker of an earlier release would not start");
+    assert!(!file.contains("callback.class"), "the quotas are built in");
     BrokerConfig::load(&Properties::parse(file).unwrap()).unwrap().0.shared_quotas
 }

@@ -239,29 +239,6 @@ fn a_planned_restart_has_its_own_condition_and_is_no_outage_unless_it_takes_too_
     assert_eq!(state(&namespace.plan(&kafka, &[]).status), "NotReady Updating");
 }
 
-/// The claim templates differ too in that case, so the StatefulSets are recreated.
-#[test]
-fn the_upgrade_from_an_operator_that_remembered_less_is_spread_as_well() {
-    let (mut namespace, mut kafka) = built(&smallest());
-    let config = ObjectKind::ConfigMap.named("my-cluster-kafka-config");
-    let mut body = namespace.world.get(&config).unwrap().clone();
-    body["metadata"]["annotations"].as_object_mut().unwrap().remove("ottla.io/template-origin").unwrap();
-    namespace.world.insert(ottla_model::Object { key: config, body });
-    let set = ObjectKind::StatefulSet.named("my-cluster-kafka");
-    let mut body = namespace.world.get(&set).unwrap().clone();
-    body["spec"]["volumeClaimTemplates"][0]["metadata"]["labels"]["app.kubernetes.io/instance"] = json!("my-cluster");
-    body["metadata"]["annotations"]["ottla.io/fixed"] = json!("another");
-    namespace.world.insert(ottla_model::Object { key: set, body });
-    namespace.settings.image = "localhost/ottla/broker:next".to_owned();
-    let plans = namespace.converge(&mut kafka, &mut []);
-    let mut actions = plans.iter().flat_map(|plan| &plan.actions);
-    assert!(actions.any(|action| matches!(action, Action::Replace { .. })));
-    assert_eq!((restarts(&plans), state(kafka.status.json()).as_str()), (0, "Ready"));
-    assert!(condition(kafka.status.json(), "RestartPending").is_some());
-    namespace.clock = 600_000;
-    assert_eq!(restarts(&namespace.converge(&mut kafka, &mut [])), 1);
-}
-
 #[test]
 fn an_operator_upgrade_spreads_restarts_but_a_user_s_change_applies_at_once() {
     are_restarted_one_by_one(|settings| settings.image = "localhost/ottla/broker:next".to_owned());

@@ -31,19 +31,9 @@ pub fn trusts(truststore: &[u8], keystore: &[u8]) -> bool {
     TRUSTED.with_borrow_mut(|known| *known.entry([truststore.to_vec(), keystore.to_vec()]).or_insert_with(verify))
 }
 
-/// Returns the key from which every pool derives its first passwords. Pod templates have their id, so it must not be random.
-pub(super) fn seed() -> ottla_pki::PrivateKey {
-    const PEM: &str = "-----BEGIN PRIVATE KEY-----
-MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgZo902MUd4WAsmvbk
-wc36BnVXMRftdop/4qoyrpZS8IehRANCAATR38HhrdA+9NcFqqBxSX9hCzrRKy7v
-9Zy3yMUmDNRnVgQnZwcc5FaeizWfifXIhnaGwC0InBjytjG89K/ok316
------END PRIVATE KEY-----
-";
-    ottla_pki::PrivateKey::read(PEM.as_bytes()).expect("it is a key")
-}
-
 impl Namespace {
-    /// Returns whether a key is wanted for the passwords of a pool that has never had any.
+    /// Returns whether a key is wanted for the passwords of a pool that has never had any. Pod templates have their id, so
+    /// it must not be random.
     pub(super) fn is_first_seed(&self, holder: &str) -> bool {
         holder.strip_suffix("-node-passwords").is_some_and(|set| !self.has_encrypted_keys(set))
     }

@@ -262,7 +262,7 @@ impl Namespace {
             Question::Custody { .. } | Question::Connectors => unreachable!("only workers and bridges follow a Kafka"),
             Question::Ports(_) => unreachable!("pods have ports of their own"),
             Question::PrivateKey { holder, .. } if self.is_first_seed(holder) => {
-                Answer::PrivateKey(certificates::seed())
+                Answer::PrivateKey(PrivateKey::fixed_sample())
             }
             Question::PrivateKey { size, .. } if self.makes_rsa && *size != KeySize::Elliptic => {
                 Answer::PrivateKey(rsa_key())
