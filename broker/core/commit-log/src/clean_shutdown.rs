@@ -4,10 +4,11 @@
 use std::io::IoSlice;
 use std::path::Path;
 
-use ottla_vocabulary::BrokerEpoch;
+use ottla_vocabulary::{BrokerEpoch, Timestamp};
 
-use crate::files::{FileError, Files, read_whole};
+use crate::files::{FileError, Files, read_dated};
 use crate::layout::CLEAN_SHUTDOWN;
+use crate::log_directory::LogDirectory;
 
 /// One short line.
 const BYTES_MAX: u64 = 4 << 10;
@@ -17,6 +18,15 @@ const BYTES_MAX: u64 = 4 << 10;
 pub struct CleanShutdown {
     /// The broker epoch. Kafka before 3.8 does not write it.
     pub broker_epoch: Option<BrokerEpoch>,
+    /// When the marker was written.
+    pub at: Timestamp,
+}
+
+impl LogDirectory {
+    /// Returns when the last process stopped, if it stopped cleanly.
+    pub fn stopped_at(&self) -> Option<Timestamp> {
+        self.clean_stop.map(|stop| stop.at)
+    }
 }
 
 /// Reads the marker. Returns `None` after an unclean shutdown, or on the first start.
@@ -24,8 +34,8 @@ pub struct CleanShutdown {
 /// # Errors
 /// On an I/O error.
 pub fn read(files: &dyn Files, directory: &Path) -> Result<Option<CleanShutdown>, FileError> {
-    let text = read_whole(files, &directory.join(CLEAN_SHUTDOWN), BYTES_MAX)?;
-    Ok(text.map(|text| CleanShutdown { broker_epoch: str::from_utf8(&text).ok().and_then(parse) }))
+    let found = read_dated(files, &directory.join(CLEAN_SHUTDOWN), BYTES_MAX)?;
+    Ok(found.map(|(text, at)| CleanShutdown { broker_epoch: str::from_utf8(&text).ok().and_then(parse), at }))
 }
 
 /// Removes the marker, so that a later crash is detected.

@@ -290,6 +290,15 @@ pub enum Durability {
 /// # Errors
 /// On an I/O error, or if the file is longer than `length_max`, which bounds the allocation.
 pub fn read_whole(files: &dyn Files, path: &Path, length_max: u64) -> Result<Option<Vec<u8>>, FileError> {
+    Ok(read_dated(files, path, length_max)?.map(|(bytes, _)| bytes))
+}
+
+/// Like [`read_whole`], but also returns when the file was last modified.
+pub(crate) fn read_dated(
+    files: &dyn Files,
+    path: &Path,
+    length_max: u64,
+) -> Result<Option<(Vec<u8>, Timestamp)>, FileError> {
     let Some(metadata) = files.facts(path)? else { return Ok(None) };
     if metadata.length > length_max {
         let fault =
@@ -300,7 +309,7 @@ pub fn read_whole(files: &dyn Files, path: &Path, length_max: u64) -> Result<Opt
     match files.file(path).read_at(0, &mut bytes) {
         Ok(read) => {
             bytes.truncate(read);
-            Ok(Some(bytes))
+            Ok(Some((bytes, metadata.modified)))
         }
         Err(error) if error.is_not_found() => Ok(None),
         Err(error) => Err(error),

@@ -9,6 +9,7 @@ mod transactional;
 mod trash;
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use ottla_config::BrokerConfig;
@@ -23,7 +24,7 @@ use ottla_peers::ClusterView;
 use ottla_replicas::partition::Partition;
 use ottla_replicated::Machine;
 use ottla_transactions::record::{read_owner, write_owner};
-use ottla_vocabulary::{Duration, Instant, MemberId, Offset, PartitionIndex, Principal, TopicName, Uuid};
+use ottla_vocabulary::{Duration, Instant, MemberId, Offset, PartitionIndex, Principal, Timestamp, TopicName, Uuid};
 use ottla_waiting::{BoxFuture, Disks, Entropy, WallClock, Work, all, before};
 use ottla_wire::ErrorCode;
 
@@ -64,6 +65,8 @@ pub(crate) struct Shared {
     pub(crate) view: Arc<ClusterView>,
     pub(crate) meters: Arc<Meters>,
     pub(crate) wall_clock: Arc<WallClock>,
+    /// The time for which the node was down before this start.
+    downtime: Range<Timestamp>,
     pool: Arc<Pool>,
     log_limit: Arc<GroupLogLimit>,
     /// Has a weak reference while lag is measured.
@@ -71,13 +74,19 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    pub(crate) fn new(settings: Settings, view: Arc<ClusterView>, wall_clock: Arc<WallClock>) -> Shared {
+    pub(crate) fn new(
+        settings: Settings,
+        view: Arc<ClusterView>,
+        wall_clock: Arc<WallClock>,
+        downtime: Range<Timestamp>,
+    ) -> Shared {
         let pool = Arc::new(Pool::new(&view, Part::Groups, 100));
         Shared {
             settings,
             view,
             meters: Arc::default(),
             wall_clock,
+            downtime,
             pool,
             log_limit: Arc::default(),
             lag_trackers: Arc::new(()),
@@ -273,6 +282,7 @@ impl Hosted for HostedShard {
         observe(&mut self.shard, journal);
         self.save_trashed_offsets(journal);
         self.shard.on_loaded(journal.now);
+        self.shard.discount_downtime(journal.now, &journal.coordinator.context.downtime);
         self.observe_lag(journal);
         self.count(journal);
     }

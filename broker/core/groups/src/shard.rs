@@ -19,7 +19,7 @@ use crate::consumer::{Cluster, ConsumerGroup, Finish};
 use crate::events::EventLog;
 use crate::group::Group;
 use crate::meters::{Event, Reporter};
-use crate::offsets::{Deletion, PendingOffsets};
+use crate::offsets::{Deletion, PendingOffsets, Postponed};
 use crate::record::Record;
 use crate::request::{Committed, Join, Joined, Reply, Request};
 use crate::settings::{ConsumerGroupConfig, Settings, ShareGroupConfig, StreamsGroupConfig};
@@ -109,6 +109,7 @@ pub struct Shard<To> {
     pub(crate) streams: BTreeMap<GroupId, StreamsGroup>,
     pub(crate) offsets: BTreeMap<GroupId, Offsets>,
     pub(crate) pending: PendingOffsets,
+    pub(crate) postponed: Vec<Postponed>,
     pub(crate) timers: Timers,
     pub(crate) events: EventLog,
     pub(crate) reporter: Reporter,
@@ -131,6 +132,7 @@ impl<To> Shard<To> {
             streams: BTreeMap::new(),
             offsets: BTreeMap::new(),
             pending: PendingOffsets::default(),
+            postponed: Vec::new(),
             timers: Timers::default(),
             events: EventLog::default(),
             reporter: Reporter::default(),
@@ -370,8 +372,9 @@ impl<To> Shard<To> {
                     self.timers.at(now.instant + Duration::from_secs(5), Timer::BindOffsets);
                 }
                 Timer::BindOffsets => {}
+                Timer::PostponeExpiry => self.postpone_expiry(now),
                 Timer::ExpireOffsets => {
-                    if self.is_wall_trusted {
+                    if self.is_wall_trusted && self.postponed.is_empty() {
                         self.expire_offsets(now);
                     }
                     self.timers.at(now.instant + self.settings.offsets_retention_check_interval, Timer::ExpireOffsets);

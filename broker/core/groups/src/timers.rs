@@ -26,6 +26,8 @@ pub(crate) enum Timer {
     ExpireOffsets,
     /// Offsets without a topic id were loaded.
     BindOffsets,
+    /// Offsets have yet to be stored with the later times that make up for downtime.
+    PostponeExpiry,
 }
 
 impl Timer {

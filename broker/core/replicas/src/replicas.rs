@@ -11,6 +11,7 @@ mod room;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -22,7 +23,7 @@ use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
 use ottla_records::Decompressor;
-use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
+use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
 use ottla_waiting::{
     BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Timer, Usage, WallClock, Work, all, before, ranks,
 };
@@ -109,6 +110,8 @@ pub struct Replicas {
     pub(crate) tier: Option<Arc<Tier>>,
     pub(crate) courier: Option<Arc<Courier>>,
     pub(crate) wall_clock: Arc<WallClock>,
+    /// The time for which the node was down before this start. After a crash its beginning is unknown, and is zero.
+    pub downtime: Range<Timestamp>,
     pub(crate) cleaner: Lock<Schedule>,
 }
 
@@ -130,6 +133,8 @@ impl Replicas {
         directories: Vec<FoundDirectory>,
     ) -> Replicas {
         let found = folders::found_folders(&*files, &directories);
+        let stops = directories.iter().filter_map(|found| found.opened.as_ref().ok()?.stopped_at());
+        let downtime = stops.max().unwrap_or(Timestamp(0))..disks.runtime().now().wall;
         let backlogs = Arc::clone(view.usage(Part::Backlog));
         let tails = Arc::new(Tails::new(view.usage(Part::FetchSessions)));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
@@ -182,6 +187,7 @@ impl Replicas {
             tier: None,
             courier: None,
             wall_clock: Arc::default(),
+            downtime,
             cleaner: Lock::new(ranks::TABLE, Schedule::new()),
         };
         for place in replicas.opened_directories() {

@@ -1,6 +1,7 @@
 //! When committed offsets are deleted, and when they are kept.
 
 use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
 
 use ottla_vocabulary::{Offset, PartitionIndex, Timestamp, TopicId};
 use ottla_waiting::{Disk, Work};
@@ -14,7 +15,7 @@ use ottla_wire::{
     OffsetFetchRequest, OffsetFetchResponse,
 };
 
-use crate::world::{World, read};
+use crate::world::{World, at, read};
 
 /// Returns a node with a group coordinator and the topic `flights`.
 fn world(folder: &Path, partitions: i32, more: &str) -> World {
@@ -125,6 +126,41 @@ fn offsets_do_not_expire_for_an_hour_after_the_wall_clock_jumps() {
     assert_eq!(committed(&mut world, "readers", Some(0)), [5]);
     world.pass(3_600_000);
     assert_eq!(committed(&mut world, "readers", Some(0)), [-1]);
+}
+
+#[test]
+#[allow(clippy::disallowed_types, reason = "only a real file can be given another date")]
+fn the_time_for_which_a_cluster_was_stopped_expires_no_offset() {
+    const SETTINGS: &str = "offsets.retention.minutes=2\noffsets.retention.check.interval.ms=5000";
+    const TEN_DAYS_MS: i64 = 10 * 24 * 3_600_000;
+    // The node commits, runs for a minute, and starts again ten days later. It may have run for those days too.
+    for (stopped_ms_ago, expected) in [(Some(TEN_DAYS_MS - 60_000), 5), (None, 5), (Some(0), -1)] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut world = world(folder.path(), 1, SETTINGS);
+        let start = at(1000).wall;
+        world.runtime.set_wall(Timestamp(start.0 - TEN_DAYS_MS));
+        commit(&mut world, "readers", 0);
+        let stop = |mut world: World, ms_ago: i64| {
+            world.stop();
+            let marker = std::fs::File::options().write(true).open(folder.path().join(".kafka_cleanshutdown")).unwrap();
+            marker.set_modified(UNIX_EPOCH + Duration::from_millis((start.0 - ms_ago).unsigned_abs())).unwrap();
+        };
+        match stopped_ms_ago {
+            Some(ms_ago) => stop(world, ms_ago),
+            None => drop(world),
+        }
+        let mut world = World::new(folder.path(), SETTINGS);
+        world.pass(20_000);
+        assert_eq!(committed(&mut world, "readers", Some(0)), [expected], "{stopped_ms_ago:?}");
+
+        // The next coordinator knows nothing of the ten days.
+        stop(world, 0);
+        let mut world = World::new(folder.path(), SETTINGS);
+        world.pass(20_000);
+        assert_eq!(committed(&mut world, "readers", Some(0)), [expected], "{stopped_ms_ago:?}");
+        world.pass(if stopped_ms_ago.is_some() { 50_000 } else { 110_000 });
+        assert_eq!(committed(&mut world, "readers", Some(0)), [-1], "{stopped_ms_ago:?}");
+    }
 }
 
 #[test]

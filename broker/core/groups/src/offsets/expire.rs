@@ -3,11 +3,12 @@
 
 use ottla_vocabulary::{GroupId, Now, Timestamp, TopicName};
 
+use super::pending::Place;
 use crate::consumer::ConsumerGroup;
 use crate::group::{Group, State};
 use crate::record::Record;
 use crate::request::Committed;
-use crate::shard::{Purpose, Shard};
+use crate::shard::{Offsets, Purpose, Shard};
 use crate::streams::StreamsGroup;
 
 impl<To> Shard<To> {
@@ -20,8 +21,8 @@ impl<To> Shard<To> {
         self.actions.extend(appends);
     }
 
-    /// Returns tombstones for a group's expired offsets, and for the group itself if nothing is left of it.
-    fn expired(&self, now: Timestamp, id: &GroupId) -> Vec<Record> {
+    /// Returns the offsets of a group that no member reads, each with the time from which it ages.
+    pub(super) fn aging(&self, id: &GroupId) -> Vec<(&Place, &Committed, Timestamp)> {
         let (group, consumer) = (self.groups.get(id), self.consumers.get(id));
         let is_empty = group.is_none_or(|group| group.state == State::Empty);
         let emptied = (group.filter(|group| group.protocol_type.is_some()).and_then(|group| group.since))
@@ -41,17 +42,22 @@ impl<To> Shard<To> {
             Some(emptied) if is_empty => emptied.max(committed.at),
             _ => committed.at,
         };
+        let unread = self.offsets.get(id).into_iter().flatten().filter(|((topic, _), _)| !is_read(topic));
+        unread.map(|(place, committed)| (place, &**committed, base(committed))).collect()
+    }
+
+    /// Returns tombstones for a group's expired offsets, and for the group itself if nothing is left of it.
+    fn expired(&self, now: Timestamp, id: &GroupId) -> Vec<Record> {
         let mut records = Vec::new();
-        let mut kept = 0;
-        for ((topic, partition), committed) in self.offsets.get(id).into_iter().flatten() {
-            let is_pending = || self.pending.contains(id, &(topic.clone(), *partition));
-            if !is_read(topic) && !is_pending() && self.is_over(now, base(committed), committed.expires) {
-                let (topic, partition) = (topic.clone(), *partition);
+        for (place, committed, since) in self.aging(id) {
+            if !self.pending.contains(id, place) && self.is_over(now, since, committed.expires) {
+                let (topic, partition) = place.clone();
                 records.push(Record::Offset { group: id.clone(), topic, partition, committed: None });
-            } else {
-                kept += 1;
             }
         }
+        let kept = self.offsets.get(id).map_or(0, Offsets::len) - records.len();
+        let (group, consumer) = (self.groups.get(id), self.consumers.get(id));
+        let is_empty = group.is_none_or(|group| group.state == State::Empty);
         let is_persisted = |group: &Group<To>| group.kept.is_some() || 0 < group.generation;
         let forgets_group = group.is_some_and(|group| is_empty && group.pending.is_empty() && is_persisted(group));
         let is_abandoned = forgets_group
