@@ -107,7 +107,7 @@ pub fn decide_restart(workload: &Workload, template: &Value, may: bool, world: &
         if !Pod::of(pod).is_ready() {
             waits.push(Wait::PodReady(name.clone(), Pod::of(pod).why_not_ready()));
         }
-        let reasons = restart_reasons(&set, Pod::of(pod), revisions::is_outdated(pod, template), None);
+        let reasons = restart_reasons(&set, Pod::of(pod), revisions::is_outdated(pod, template));
         if !reasons.is_empty() {
             due.push((name, pod, reasons));
         }

@@ -230,7 +230,7 @@ fn examine_pool<'a>(
         let is_next = !(is_lacking && is_behind);
         is_behind |= is_lacking;
         let must_restart = inputs.restarts.contains(&node.pod);
-        let mut reasons = restart_reasons(&wanted.body, pod, must_restart, None);
+        let mut reasons = restart_reasons(&wanted.body, pod, must_restart);
         reasons.extend(crashes::needs_format(pod).then_some(RestartReason::VolumeEmpty));
         let must_remount = resizing::needs_remount(pod, world, now);
         reasons.extend(must_remount.then_some(RestartReason::FileSystemResizeNeeded));
@@ -319,12 +319,7 @@ pub(crate) fn is_current(pod: Pod<'_>, objects: &[Object]) -> bool {
 }
 
 /// Returns why a pod must be restarted, given the wanted StatefulSet.
-pub fn restart_reasons(
-    wanted: &Value,
-    pod: Pod<'_>,
-    must_restart: bool,
-    other: Option<RestartReason>,
-) -> Vec<RestartReason> {
+pub fn restart_reasons(wanted: &Value, pod: Pod<'_>, must_restart: bool) -> Vec<RestartReason> {
     let template = StatefulSet::of(wanted).template();
     let differs = |key: &str| template.annotation(key) != pod.annotation(key);
     let mut reasons = Vec::new();
@@ -333,7 +328,6 @@ pub fn restart_reasons(
     } else if differs(names::REVISION) {
         reasons.push(RestartReason::PodHasOldRevision);
     }
-    reasons.extend(other);
     if pod.requests_restart() {
         reasons.push(RestartReason::ManualRollingUpdate);
     }
