@@ -45,7 +45,7 @@ pub const SYNC_FAILED: &str = "ottla-sync-failed";
 /// Specific to Ottla; Kafka ignores it.
 pub const UNREPORTED: &str = "ottla-unreported";
 
-/// Marks a log that may have had records in a damaged journal, until its replica is in sync again. Specific to Ottla;
+/// Marks a log that may have had records in a damaged journal, until the controller has been told. Specific to Ottla;
 /// Kafka ignores it.
 pub const DAMAGED: &str = "ottla-damaged";
 

@@ -42,6 +42,8 @@ pub struct Log {
     /// The size of all segments except the active one. Cached because a log may have thousands, and every append
     /// reports the size.
     pub(crate) sealed_bytes: u64,
+    /// An append has rolled the emptied log since the last retention check.
+    pub(crate) has_rolled_emptied: bool,
     pub(crate) log_start: Offset,
     /// The part of the partition before `log_start` that is only in tiered storage.
     pub(crate) offloaded: Option<Box<Offloaded>>,

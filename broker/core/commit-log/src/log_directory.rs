@@ -363,8 +363,8 @@ impl FoundLog {
         }
         let is_damaged = files.facts(&folder.join(DAMAGED))?.is_some();
         let (mut log, mut recovery) = Log::open_reporting(files.clone(), folder, settings, checkpointed, now, report)?;
-        recovery.lost_synced |= is_damaged;
-        if recovery.lost_synced {
+        recovery.is_journal_damaged = is_damaged;
+        if recovery.may_have_lost() {
             // This comes first, because the checkpoint is the only other evidence of the loss.
             let _refused = past_incarnations::forget(&*files, directory);
         }

@@ -54,8 +54,17 @@ pub struct Recovery {
     pub bytes_checked: u64,
     /// Bytes truncated, starting at the first invalid batch.
     pub bytes_cut: u64,
-    /// Whether the disk lost data: synced records were missing or truncated, or their journal was damaged.
+    /// Whether synced records were missing or truncated, which means that the disk lost data.
     pub lost_synced: bool,
+    /// Whether the log's latest records may have been in a damaged page of the journal.
+    pub is_journal_damaged: bool,
+}
+
+impl Recovery {
+    /// Returns whether the log may lack records that were acknowledged as durable.
+    pub fn may_have_lost(&self) -> bool {
+        self.lost_synced || self.is_journal_damaged
+    }
 }
 
 impl Log {
@@ -91,6 +100,7 @@ impl Log {
             settings,
             segments,
             sealed_bytes: 0,
+            has_rolled_emptied: false,
             log_start: checkpointed.log_start.max(offloaded.as_ref().map_or(Offset::ZERO, |part| part.end)),
             offloaded,
             log_end: Offset::ZERO,

@@ -36,11 +36,13 @@ impl Log {
         Ok(true)
     }
 
-    /// Rolls a new segment if all records of the active one were deleted, so that retention removes it.
+    /// Rolls a new segment if all records of the active one were deleted, so that retention removes it. Called in each
+    /// retention check.
     ///
     /// # Errors
     /// As [`Log::roll`].
     pub fn roll_if_emptied(&mut self, now: Now) -> Result<(), FileError> {
+        self.has_rolled_emptied = false;
         if self.has_only_deleted() {
             self.roll(now)?;
         }
@@ -62,10 +64,11 @@ impl Log {
     /// an index can represent.
     pub(crate) fn roll_before(&mut self, batch: &BatchSummary, base: Offset, now: Now) -> Result<bool, FileError> {
         let settings = self.settings.clone();
-        // New records would keep the deleted ones on the disk.
-        let has_only_deleted = self.has_only_deleted();
+        // New records would keep the deleted ones on the disk. Once per retention check, or an application that deletes
+        // after each batch would get a segment for each.
+        let rolls_emptied = !self.has_rolled_emptied && self.has_only_deleted();
         let (place, active) = self.active();
-        if !has_only_deleted && !active.must_roll(place, batch, &settings, now.wall)? {
+        if !rolls_emptied && !active.must_roll(place, batch, &settings, now.wall)? {
             return Ok(false);
         }
         let leaps = self.is_leap(batch.last_offset);
@@ -74,6 +77,7 @@ impl Log {
             self.flush()?;
         }
         self.roll_at(if leaps { base } else { self.log_end }, now, After::Kept)?;
+        self.has_rolled_emptied |= rolls_emptied;
         Ok(true)
     }
 

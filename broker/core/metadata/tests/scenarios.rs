@@ -138,11 +138,12 @@ fn after_commands(commands: &[&str]) -> Controller {
 #[test]
 fn a_topic_keeps_up_to_three_copies_unless_somebody_says_otherwise() {
     const TWO: &str = "min.insync.replicas=2";
-    let cases: [(&[&str], &str, usize, &str); 12] = [
+    let cases: [(&[&str], &str, usize, &str); 13] = [
         (&[], "", 3, TWO),
         (&["register 4", "heartbeat 4"], "", 3, TWO),
         (&["heartbeat 3 want-fence"], "", 3, TWO),
         (&["heartbeat 3 want-shutdown"], "", 3, TWO),
+        (&["heartbeat 2 want-fence", "heartbeat 3 want-fence"], "", 3, ""),
         (&["unregister 3"], "", 2, ""),
         (&["unregister 2", "unregister 3"], "", 1, ""),
         (&["file x ottla.topic.policy.replicas.max=2"], "", 2, ""),
@@ -261,6 +262,21 @@ fn a_last_leader_with_an_empty_disk_gives_way_to_the_replica_that_was_in_sync_la
             let case = format!("{features} {lists_logs} {minimum} {order:?} {emptied:?}");
             assert_eq!(controller.partition("t").leader_id().0, leader, "{case}");
         }
+    }
+}
+
+#[test]
+fn a_last_leader_with_a_damaged_journal_gives_way_only_to_a_replica_with_all_committed_records() {
+    // Broker 2 fell out of sync first. With a minimum of 2, broker 3 is still eligible.
+    for (features, minimum, held_by_3, leader) in
+        [(WITH_ELR, 1, "t", 1), (WITHOUT_ELR, 1, "t", 1), (WITH_ELR, 2, "t", 3), (WITH_ELR, 2, "none", 1)]
+    {
+        let mut controller = after_outage(features, &format!("min.insync.replicas:{minimum}"));
+        for (broker, held) in [(1, "t damaged"), (2, "t"), (3, held_by_3)] {
+            controller.perform(&format!("register {broker} life=2 dirs={} holds={held}", 100 + broker));
+            controller.perform(&format!("heartbeat {broker}"));
+        }
+        assert_eq!(controller.partition("t").leader_id().0, leader, "{features} {minimum} {held_by_3}");
     }
 }
 

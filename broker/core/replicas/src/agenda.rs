@@ -27,12 +27,10 @@ pub(crate) enum Chore {
     Repair,
     /// Unlinking the files of removed segments.
     Unlink,
-    /// Removing the mark that a damaged journal has left.
-    Unmark,
 }
 
-const CHORES: [Chore; 7] =
-    [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Load, Chore::Repair, Chore::Unlink, Chore::Unmark];
+const CHORES: [Chore; 6] =
+    [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Load, Chore::Repair, Chore::Unlink];
 
 /// Visiting this many partitions takes about 0.1 ms.
 const QUICK_VISIT_MAX: usize = 256;

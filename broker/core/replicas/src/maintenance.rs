@@ -199,7 +199,6 @@ impl Replicas {
     fn run_tasks(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
         self.listed(place, Chore::Repair).iter().for_each(|partition| partition.repair(&self.disks, now));
         self.listed(place, Chore::Unlink).iter().for_each(|partition| unlink(partition, now));
-        self.listed(place, Chore::Unmark).iter().for_each(|partition| self.unmark_if_in_sync(partition));
         self.directories[place].forget_removed_journals(&*self.files);
         if tasks.producers {
             let partitions = self.of_directory(place);

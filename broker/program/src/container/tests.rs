@@ -191,6 +191,10 @@ fn listeners_and_the_quorum_are_completed() {
             "offsets.topic.replication.factor=1 | advertised.listeners=-",
         ),
         (
+            format!("{voters},3@c:7002 | KAFKA_CFG_NODE_ID=1"),
+            "offsets.topic.replication.factor=- | transaction.state.log.min.isr=-",
+        ),
+        (
             "KAFKA_LISTENERS=PLAINTEXT://:1,CONTROLLER://:2 | KAFKA_NODE_ID=0".to_owned(),
             "controller.quorum.voters=0@localhost:2",
         ),

@@ -74,8 +74,10 @@ pub(super) fn complete(properties: &mut Properties, is_bitnami: bool, warnings: 
         let host = if ["", "0.0.0.0", "::"].contains(&host.as_str()) { "localhost" } else { host.as_str() };
         properties.set(VOTERS, format!("{id}@{}", address(host, port)));
     }
-    let defaults =
-        ONE_REPLICA.iter().filter(|_| is_alone || is_bitnami).chain(QUICK_RESTART.iter().filter(|_| is_alone));
+    // Only a quorum of nodes with both roles tells how many brokers there are.
+    let has_three_brokers = is_broker && is_controller && 3 <= voters.len().max(list(properties, SERVERS).len());
+    let has_one_replica = is_alone || (is_bitnami && !has_three_brokers);
+    let defaults = ONE_REPLICA.iter().filter(|_| has_one_replica).chain(QUICK_RESTART.iter().filter(|_| is_alone));
     for (key, value) in defaults {
         set_default(properties, key, *value);
     }

@@ -69,6 +69,16 @@ fn leaders_and_followers_wait_for_the_journal_and_share_its_sync() {
 
 #[test]
 fn a_last_leader_whose_journal_was_damaged_copies_its_records_from_a_follower() {
+    check_damaged_leader(true, 6);
+}
+
+#[test]
+fn a_last_leader_whose_journal_was_damaged_does_not_give_way_to_a_follower_that_was_out_of_sync() {
+    check_damaged_leader(false, 2);
+}
+
+/// Writes six records, of which the leader loses four, and checks how many both replicas have in the end.
+fn check_damaged_leader(is_follower_in_sync: bool, kept: usize) {
     let mut cluster = Cluster::new(Layout { controllers: 1, ..THREE }, 3);
     (0..3).for_each(|place| cluster.configure(place, "ottla.journal.bytes=262144"));
     cluster.start_all();
@@ -77,11 +87,18 @@ fn a_last_leader_whose_journal_was_damaged_copies_its_records_from_a_follower() 
         name: name.into(),
         value: Some(value.into()),
     };
-    let topic = create(&mut cluster, 1, [("flush.messages", "1"), ("min.insync.replicas", "2")].map(config).into());
-    (0..6).for_each(|_| assert!(produce_to_all(&mut cluster, topic, 1, 5000).is_some()));
+    let minimum = ("min.insync.replicas", if is_follower_in_sync { "2" } else { "1" });
+    let topic = create(&mut cluster, 1, [("flush.messages", "1"), minimum].map(config).into());
+    let write = |cluster: &mut Cluster| (0..6).for_each(|_| assert!(produce_to_all(cluster, topic, 1, 5000).is_some()));
+    if is_follower_in_sync {
+        write(&mut cluster);
+    }
     // If all replicas lose power, the partition waits for its last leader.
     cluster.end(1, Death::PowerLoss);
     cluster.pass(12_000).unwrap();
+    if !is_follower_in_sync {
+        write(&mut cluster);
+    }
     let segment = |directory: &str| segment_path(&Path::new(directory).join("wide-0"), Offset::ZERO, LOG);
     let found = DIRECTORIES.into_iter().find_map(|one| Some((one, cluster.disk(0).facts(&segment(one)).unwrap()?)));
     let (directory, facts) = found.unwrap();
@@ -90,7 +107,7 @@ fn a_last_leader_whose_journal_was_damaged_copies_its_records_from_a_follower() 
     cluster.disk(0).file(&segment(directory)).truncate(facts.length / 6).unwrap();
     let journal = cluster.disk(0).file(&Path::new(directory).join(JOURNAL));
     journal.write_at(3 * 4096, &[IoSlice::new(&[0; 4096])]).unwrap();
-    // A second start finds no damaged journal to replay, and must not vouch for the log either.
+    // A second start finds no damaged journal to replay, and must not change the outcome.
     for _ in 0..2 {
         cluster.start(0);
         assert!(cluster.until(30_000, |cluster| cluster.serves(0)).unwrap());
@@ -102,6 +119,6 @@ fn a_last_leader_whose_journal_was_damaged_copies_its_records_from_a_follower() 
     assert!(cluster.until(30_000, |cluster| cluster.serves(0)).unwrap());
     cluster.start(1);
     let is_whole =
-        |cluster: &Cluster| cluster.serves(1) && (0..2).all(|place| cluster.stored(place, "wide-0").len() == 6);
+        |cluster: &Cluster| cluster.serves(1) && (0..2).all(|place| cluster.stored(place, "wide-0").len() == kept);
     assert!(cluster.until(30_000, is_whole).unwrap());
 }

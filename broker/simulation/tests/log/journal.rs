@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_commit_log::files::read_whole;
-use ottla_commit_log::layout::{JOURNAL, LOG, META_PROPERTIES};
+use ottla_commit_log::layout::{JOURNAL, LOG, META_PROPERTIES, segment_path};
 use ottla_commit_log::{Files, Log, LogDirectory, MetaProperties, NewBatch, Origin};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, batches};
 use ottla_simulation::{Fault, Random, SimulatedDisk};
@@ -247,9 +247,33 @@ fn damage_to_any_synced_page_is_reported_and_the_file_is_kept() {
                 let kept = directory.damaged_journals().iter().map(|path| read_whole(&second, path, u64::MAX).unwrap());
                 let expected = if is_needed { vec![damaged.clone()] } else { Vec::new() };
                 assert!(Vec::from_iter(kept) == expected, "page {page}, operation {operation}");
-                assert_eq!((recovery.lost_synced, is_marked(&second)), (is_needed, false));
+                assert_eq!((recovery.may_have_lost(), is_marked(&second)), (is_needed, false));
             }
         }
+    }
+}
+
+#[test]
+fn a_full_disk_with_a_damaged_journal_opens_and_reports_the_damage() {
+    /// Less than the journal takes.
+    const FULL_BYTES: u64 = 16 * 4096;
+    let before = with_four_commits().unwrap().after_kill(0);
+    let journal = before.file(&Path::new(DATA).join(JOURNAL));
+    journal.write_at(3 * 4096, &[IoSlice::new(&[0; 4096])]).unwrap();
+    journal.sync().unwrap();
+    // The segment is synced, so that the replay needs no room.
+    before.file(&segment_path(&Path::new(DATA).join("flights-0"), Offset::ZERO, LOG)).sync().unwrap();
+    // The power fails at any step of the first start.
+    for operation in 0..60 {
+        let disk = before.after_kill(0);
+        disk.set_capacity(Some(FULL_BYTES));
+        disk.plan(operation, Fault::PowerLoss);
+        drop(open(&disk));
+        let disk = disk.after_power_loss(operation);
+        disk.set_capacity(Some(FULL_BYTES));
+        let mut directory = open(&disk).unwrap();
+        let (_, recovery) = directory.open_log(&partition(0), Arc::default(), Now::default()).unwrap();
+        assert_eq!((recovery.is_journal_damaged, directory.damaged_journals().len()), (true, 1), "{operation}");
     }
 }
 

@@ -91,3 +91,19 @@ fn an_emptied_partition_leaves_even_if_it_gets_new_records() {
         assert_eq!(world.log_end("cards"), 3 + i64::from(is_written_again));
     }
 }
+
+#[test]
+fn deleting_after_each_batch_rolls_once_between_retention_checks() {
+    let world = start(&[]);
+    let node = world.apis.node();
+    let partition = node.replicas.get(node.image().topics.by_text("cards").unwrap().id, PartitionIndex(0)).unwrap();
+    for sequences in [3..13, 13..23] {
+        for sequence in sequences {
+            partition.delete_records(Offset::NONE).unwrap();
+            assert_eq!(produced(&world.produce("cards", &batch(sequence, b"new"))), ErrorCode::None);
+        }
+        let files = world.disk.list(Path::new("/data/cards-0")).unwrap();
+        assert_eq!(files.iter().filter(|file| Path::new(&file.name).extension() == Some("log".as_ref())).count(), 2);
+        check_erased(&world);
+    }
+}

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::lease::lease_path;
 use super::pages::{self, Entry, PAGE_BYTES, Progress};
 use super::{STEP_PAGES, damage, empty, remove_empty};
-use crate::files::{FileError, FileOperation, Files, LogFile};
+use crate::files::{FileError, FileFault, FileOperation, Files, LogFile};
 use crate::layout::{JOURNAL, LOG, segment_path};
 use crate::past_incarnations;
 
@@ -21,7 +21,17 @@ pub(crate) fn recover(files: &dyn Files, directory: &Path, is_marked: bool) -> R
     }
     let found = if is_marked { replay(files, directory)? } else { read(files, directory, |_| Ok(()))? };
     if damage::is_damaged(&found) {
-        return damage::set_aside(files, directory).map(|()| false);
+        let is_full = |error: &FileError| error.fault == FileFault::Full && error.act != FileOperation::Sync;
+        match damage::mark_logs(files, directory).and_then(|()| damage::set_aside(files, directory)) {
+            Err(error) if is_full(&error) => damage::shrink(files, directory, &found)?,
+            kept => return kept.map(|()| false),
+        }
+        damage::mark_logs(files, directory)?;
+        match damage::set_aside(files, directory) {
+            // The directory must open, or retention never frees it. The marks of the logs still report the damage.
+            Err(error) if is_full(&error) => {}
+            kept => return kept.map(|()| false),
+        }
     }
     empty(files, directory)?;
     match remove_empty(files, directory) {

@@ -38,12 +38,14 @@ fn awaited_brokers(context: Context<'_>) -> usize {
     }
 }
 
-/// Adds the minimum ISR to the settings of a topic with so many replicas, unless somebody has chosen one.
+/// Adds the minimum ISR to the settings of a topic with so many replicas, unless somebody has chosen one. With a
+/// single active broker, the topic would be unwritable from the start, and for good if the others have been retired.
 pub(super) fn add_minimum(context: Context<'_>, name: &TopicName, replicas: usize, settings: &mut Settings) {
     // A cluster-wide 1 is no choice, because the controller writes it when it enables eligible leader replicas.
     let inherited = effective_topic_value(context, name, MIN_ISR).and_then(|text| text.parse::<usize>().ok());
     let is_chosen = context.config.layers.file.contains(MIN_ISR) || Some(IN_SYNC_MIN) <= inherited;
-    if replicas == REPLICAS && !is_chosen {
+    let active = context.image.cluster.brokers.values().filter(|broker| broker.is_active());
+    if replicas == REPLICAS && !is_chosen && IN_SYNC_MIN <= active.count() {
         settings.entry(MIN_ISR.to_owned()).or_insert_with(|| IN_SYNC_MIN.to_string());
     }
 }

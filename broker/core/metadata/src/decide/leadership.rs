@@ -48,6 +48,8 @@ pub(super) enum LogChange {
     Emptied(NodeId),
     /// The broker had lost the log, and has found it again.
     Restored(NodeId),
+    /// The log may lack its latest records, because its journal was damaged.
+    Damaged(NodeId),
 }
 
 /// Builds the change of one partition.
@@ -138,7 +140,7 @@ impl<'a> PartitionChange<'a> {
         match self.log {
             Some(LogChange::Emptied(replica)) => record.emptied_replica = replica.0,
             Some(LogChange::Restored(replica)) => record.restored_replica = replica.0,
-            None => {}
+            Some(LogChange::Damaged(_)) | None => {}
         }
         if record.leader_recovery_state == NO_RECOVERY_CHANGE && self.recovery != self.partition.recovery {
             record.leader_recovery_state = self.recovery.code();
@@ -348,6 +350,21 @@ impl<'a> PartitionChange<'a> {
         } else if 0 <= record.leader && known {
             record.last_known_elr = Some(vec![].into());
         }
+        let has_no_leader = record.leader == NodeId::NONE.0 || (record.leader < 0 && self.partition.leader.is_none());
+        if has_no_leader && let Some(successor) = self.successor_of_damaged() {
+            record.last_known_elr = Some(vec![successor.0].into());
+        }
+    }
+
+    /// Returns the replica to wait for in place of a last leader whose journal was damaged. It must have all committed
+    /// records: one that was out of sync may lack far more than the damage has cost.
+    fn successor_of_damaged(&self) -> Option<NodeId> {
+        let Some(LogChange::Damaged(damaged)) = self.log else { return None };
+        if self.partition.leader != Some(damaged) && self.partition.last_known_elr != [damaged] {
+            return None;
+        }
+        let is_complete = |replica| self.partition.has_all_committed(replica) && !self.is_emptied(replica);
+        self.candidates().find(|replica| *replica != damaged && is_complete(*replica))
     }
 
     /// Bumps the leader epoch when a replica is removed, so that the leader stops waiting for it and forgets its progress.
@@ -433,7 +450,7 @@ pub(super) fn on_restart(
             made.log = log;
             made.broker = Some(match log {
                 Some(LogChange::Emptied(id)) => BrokerChange::StoppedUncleanly(id),
-                Some(LogChange::Restored(_)) | None => change,
+                Some(LogChange::Restored(_) | LogChange::Damaged(_)) | None => change,
             });
             if let BrokerChange::Leaves(id) | BrokerChange::StoppedUncleanly(id) | BrokerChange::Unregisters(id) =
                 change

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::{BrokerEpoch, Instant, NodeId, Offset, PartitionIndex, Uuid};
+use ottla_wire::broker_registration_request::HeldTopic;
 use ottla_wire::register_broker_record::{BrokerEndpoint, BrokerFeature};
 use ottla_wire::register_controller_record::{ControllerEndpoint, ControllerFeature};
 use ottla_wire::{
@@ -81,13 +82,19 @@ fn register_broker(
                 false => BrokerChange::StoppedUncleanly(id),
             };
             let has_lost = lost_logs(context, request, existing.map(AsRef::as_ref));
-            let filled = logs_with_records(request);
+            let filled = listed(request, |topic| topic.with_records.iter().collect());
+            let damaged = listed(request, |topic| topic.partitions.iter().filter(|entry| *entry < 0).collect());
             records = on_restart(context, change, |topic, index, partition| {
                 if has_lost(topic, index, partition.directory_of(id)?) {
                     return Some(LogChange::Emptied(id));
                 }
-                let has_records = || filled.get(topic.name.as_str()).is_some_and(|indexes| indexes.contains(&index.0));
-                (partition.can_be_restored(id) && has_records()).then_some(LogChange::Restored(id))
+                let name = topic.name.as_str();
+                let has_records = || filled.get(name).is_some_and(|indexes| indexes.contains(&index.0));
+                if partition.can_be_restored(id) && has_records() {
+                    return Some(LogChange::Restored(id));
+                }
+                let is_damaged = damaged.get(name).is_some_and(|entries| entries.contains(&damage_entry(index)));
+                is_damaged.then_some(LogChange::Damaged(id))
             });
             record.broker_epoch = end.0;
         }
@@ -95,6 +102,12 @@ fn register_broker(
     let epoch = BrokerEpoch(record.broker_epoch);
     records.push(record.into());
     Ok((records, epoch))
+}
+
+/// Returns the entry that a broker lists beside a partition's index if the log's journal was damaged. It is negative, so a
+/// controller that does not know it still counts the log as held.
+pub fn damage_entry(index: PartitionIndex) -> i32 {
+    !index.0
 }
 
 /// Returns a test for whether a restarted broker has lost its log of a partition, given the directory on record.
@@ -123,10 +136,13 @@ fn lost_logs(
     }
 }
 
-/// Returns the partitions of each topic in which a restarted broker has found records.
-fn logs_with_records(request: &BrokerRegistrationRequest<'_>) -> BTreeMap<String, BTreeSet<i32>> {
+/// Returns the selected entries of each topic that a restarted broker lists.
+fn listed(
+    request: &BrokerRegistrationRequest<'_>,
+    select: impl Fn(&HeldTopic<'_>) -> BTreeSet<i32>,
+) -> BTreeMap<String, BTreeSet<i32>> {
     let topics = request.held_topics.iter().flatten();
-    topics.map(|topic| (topic.name.into_owned(), topic.with_records.iter().collect())).collect()
+    topics.map(|topic| (topic.name.to_string(), select(&topic))).collect()
 }
 
 /// Returns the record of a fenced broker, without its epoch and its directories.

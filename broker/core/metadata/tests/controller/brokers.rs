@@ -58,7 +58,10 @@ impl Controller {
             // `holds=t` lists partition 0 of that topic, which has records unless the command says `empty`.
             held_topics: command.option("holds").map(|name| {
                 let with_records = if command.has("empty") { vec![] } else { vec![0] }.into();
-                vec![HeldTopic { name: name.to_owned().into(), partitions: vec![0].into(), with_records }].into()
+                let damage =
+                    command.has("damaged").then(|| register::damage_entry(ottla_vocabulary::PartitionIndex(0)));
+                let partitions = [0].into_iter().chain(damage).collect();
+                vec![HeldTopic { name: name.to_owned().into(), partitions, with_records }].into()
             }),
         };
         let (end, now) = (self.harness.end(), self.now);

@@ -7,8 +7,10 @@ use std::sync::Arc;
 
 use ottla_controller::{Controller, OWN_TIMEOUT};
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
+use ottla_metadata::decide::register::damage_entry;
 use ottla_metadata::image::{Image, directory};
 use ottla_peers::{PeerAnswer, PeerError, accepted};
+use ottla_replicas::Replicas;
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, Offset, TopicPartition, Uuid};
 use ottla_waiting::before;
 use ottla_wire::broker_registration_request::{Feature, HeldTopic, Listener};
@@ -201,7 +203,7 @@ impl Broker {
             is_migrating_zk_broker: false,
             log_dirs: directories.into(),
             previous_broker_epoch: self.former_epoch().map_or(-1, |epoch| epoch.0),
-            held_topics: self.replicas.held().map(|held| held_topics(held, &self.replicas.with_records()).into()),
+            held_topics: self.replicas.held().map(|held| held_topics(held, &self.replicas).into()),
         }
     }
 
@@ -272,11 +274,15 @@ impl Broker {
     }
 }
 
-fn held_topics(held: BTreeSet<TopicPartition>, with_records: &BTreeSet<TopicPartition>) -> Vec<HeldTopic<'static>> {
+fn held_topics(held: BTreeSet<TopicPartition>, replicas: &Replicas) -> Vec<HeldTopic<'static>> {
+    let (with_records, damaged) = (replicas.with_records(), replicas.damaged());
+    let entries = |one: &TopicPartition| {
+        std::iter::once(one.partition.0).chain(damaged.contains(one).then(|| damage_entry(one.partition)))
+    };
     let held: Vec<TopicPartition> = held.into_iter().collect();
     let topics = held.chunk_by(|one, next| one.topic == next.topic).map(|same| HeldTopic {
         name: same[0].topic.as_str().to_owned().into(),
-        partitions: same.iter().map(|one| one.partition.0).collect(),
+        partitions: same.iter().flat_map(entries).collect(),
         with_records: same.iter().filter(|one| with_records.contains(*one)).map(|one| one.partition.0).collect(),
     });
     topics.collect()

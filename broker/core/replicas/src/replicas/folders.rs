@@ -59,10 +59,10 @@ impl Replicas {
             let opened = log.open_reporting(settings, self.disks.runtime().now(), &mut report);
             report(0);
             let (log, recovery) = opened?;
-            if recovery.lost_synced {
+            if recovery.may_have_lost() {
                 self.note_loss(&partition.name);
             }
-            self.on_recovered(partition, &log, recovery.lost_synced)?;
+            self.on_recovered(partition, &log, recovery)?;
             if 0 < recovery.bytes_cut {
                 let bytes = recovery.bytes_cut;
                 tracing::warn!(partition = %partition.name, bytes, "truncated incomplete batches after an unclean stop");

@@ -6,12 +6,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use ottla_commit_log::layout::{DAMAGED, UNREPORTED};
-use ottla_commit_log::{FileError, Log};
+use ottla_commit_log::{FileError, Log, Recovery};
 use ottla_vocabulary::{Offset, TopicPartition};
 use ottla_waiting::{Disk, Work};
 
 use super::Replicas;
-use crate::agenda::Chore;
 use crate::partition::{Partition, Phase};
 
 /// The logs found at startup, kept until the broker has registered.
@@ -19,13 +18,15 @@ use crate::partition::{Partition, Phase};
 pub(super) struct Held {
     /// The partitions whose logs were found at startup.
     found: BTreeSet<TopicPartition>,
-    /// The files that mark logs as [`UNREPORTED`].
+    /// The partitions whose logs may have had records in a damaged journal.
+    damaged: BTreeSet<TopicPartition>,
+    /// The files that mark logs as [`UNREPORTED`] or [`DAMAGED`].
     marks: Vec<(Disk, PathBuf)>,
 }
 
 impl Held {
     pub(super) fn new(found: BTreeSet<TopicPartition>) -> Held {
-        Held { found, marks: Vec::new() }
+        Held { found, damaged: BTreeSet::new(), marks: Vec::new() }
     }
 }
 
@@ -45,6 +46,11 @@ impl Replicas {
         Some(held)
     }
 
+    /// Returns the partitions whose logs may have had records in a damaged journal, until [`Replicas::on_registered`].
+    pub fn damaged(&self) -> BTreeSet<TopicPartition> {
+        self.held.with(|held| held.as_ref().map(|held| held.damaged.clone())).unwrap_or_default()
+    }
+
     /// Returns the partitions whose logs are open, and have records. An empty log can end above 0.
     pub fn with_records(&self) -> BTreeSet<TopicPartition> {
         let filled = self.all().into_iter().filter(|partition| {
@@ -54,11 +60,11 @@ impl Replicas {
         filled.map(|partition| partition.name.clone()).collect()
     }
 
-    /// Drops the list, which would be outdated in a later registration, and the marks of the logs that it has left out.
+    /// Drops the list, which would be outdated in a later registration, and the marks of the losses that it has reported.
     pub fn on_registered(self: &Arc<Self>) {
         for (disk, mark) in self.held.with(Option::take).into_iter().flat_map(|held| held.marks) {
             let this = Arc::clone(self);
-            // A mark that stays only makes a later start report an empty log as lost again.
+            // A mark that stays only makes a later start report the same loss again.
             self.disks.queue(disk, Work::Arrange, move || drop(this.files.remove(&mark)));
         }
     }
@@ -72,35 +78,23 @@ impl Replicas {
         Ok(())
     }
 
-    /// Leaves a log out of the list if it was found without any of its records, or after a damaged journal.
-    pub(super) fn on_recovered(&self, partition: &Partition, log: &Log, lost_synced: bool) -> Result<(), FileError> {
+    /// Leaves a log out of the list if it was found without any of its records. A damaged journal costs only the latest
+    /// records, so such a log stays listed: it may still be far ahead of the other replicas.
+    pub(super) fn on_recovered(&self, partition: &Partition, log: &Log, recovery: Recovery) -> Result<(), FileError> {
         let is_marked = || self.files.facts(&log.folder().join(UNREPORTED)).map(|mark| mark.is_some());
-        if (lost_synced && log.log_start() == log.log_end()) || (log.log_end() == Offset::ZERO && is_marked()?) {
+        let has_lost_all = recovery.lost_synced && log.log_start() == log.log_end();
+        if has_lost_all || (log.log_end() == Offset::ZERO && is_marked()?) {
             self.note_unreported(partition, log);
         }
-        if lost_synced && self.files.facts(&log.folder().join(DAMAGED))?.is_some() {
-            self.held.with(|held| held.as_mut().map(|held| held.found.remove(&partition.name)));
-            partition.schedule(Chore::Unmark);
+        if recovery.is_journal_damaged {
+            self.held.with(|held| {
+                if let Some(held) = held {
+                    held.damaged.insert(partition.name.clone());
+                    held.marks.push((partition.disk(), log.folder().join(DAMAGED)));
+                }
+            });
         }
         Ok(())
-    }
-
-    /// Removes the mark [`DAMAGED`] once the replica leads or has caught up. If a restart listed the log before that, the
-    /// controller would take it for one that has been found again.
-    pub(crate) fn unmark_if_in_sync(&self, partition: &Partition) {
-        let image = self.view.image();
-        let topic = image.topics.by_name(&partition.name.topic);
-        let described = topic.and_then(|topic| topic.partition(partition.name.partition));
-        let is_in_sync = described.is_some_and(|one| one.leader.is_some() && one.isr.contains(&self.own));
-        if !is_in_sync || !self.view.is_registered(&image) {
-            return partition.schedule(Chore::Unmark);
-        }
-        let Some(folder) = partition.with_log(|log| log.folder().to_owned()) else { return };
-        let removed = self.files.remove(&folder.join(DAMAGED)).and_then(|()| self.files.sync_folder(&folder));
-        if let Err(error) = removed {
-            tracing::error!(partition = %partition.name, "remove the mark of a damaged journal: {error}");
-            partition.directory().health.on_refusal(&error);
-        }
     }
 
     fn note_unreported(&self, partition: &Partition, log: &Log) {

@@ -246,7 +246,7 @@ impl Replicas {
                 let own: Properties = own.map(|(name, value)| (name.as_str(), value.as_str())).collect();
                 let settings = settings::of_overrides(&self.view.config(), &own, &replica.name.topic);
                 let (log, recovery) = found.open(settings.log, self.disks.runtime().now())?;
-                was_in_sync &= !recovery.lost_synced;
+                was_in_sync &= !recovery.may_have_lost();
                 log
             }
         };
