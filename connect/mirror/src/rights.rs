@@ -88,17 +88,27 @@ pub async fn read(admin: &mut Admin) -> Result<Rights, ClientError> {
     };
     let quotas = settled(admin.quotas().await)?.map_err(|error| error.to_string());
     let broker = settled(Box::pin(broker_config(admin)).await)?.unwrap_or_default();
-    let allows_everyone = match broker.get(SHOWN_ALLOW_EVERYONE).or(broker.get(ALLOW_EVERYONE)) {
-        Some(value) => value.as_ref().map(|value| value.trim().eq_ignore_ascii_case("true")),
-        // Brokers hide the values of an authorizer's keys, but list those that are set.
-        None => broker.contains_key(CLASS).then_some(false),
-    };
+    let allows_everyone = allows_everyone(&broker);
     let listed = broker.get(SHOWN_SUPER_USERS).or(broker.get(SUPER_USERS)).and_then(Option::as_ref);
     let super_users =
         listed.map(|list| list.split(';').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect());
     let authorizer = broker.get(CLASS).cloned().flatten();
     let naming = broker.iter().filter_map(|(key, value)| renaming(key, value.as_deref()?.trim())).collect();
     Ok(Rights { acls, foreign, authorizer, quotas, allows_everyone, super_users, naming })
+}
+
+/// Returns whether resources without any ACL are open to everyone, or the brokers do not tell.
+pub(crate) async fn may_allow_everyone(admin: &mut Admin) -> Result<bool, ClientError> {
+    let broker = settled(Box::pin(broker_config(admin)).await)?.unwrap_or_default();
+    Ok(allows_everyone(&broker) != Some(false))
+}
+
+fn allows_everyone(broker: &BTreeMap<String, Option<String>>) -> Option<bool> {
+    match broker.get(SHOWN_ALLOW_EVERYONE).or(broker.get(ALLOW_EVERYONE)) {
+        Some(value) => value.as_ref().map(|value| value.trim().eq_ignore_ascii_case("true")),
+        // Brokers hide the values of an authorizer's keys, but list those that are set.
+        None => broker.contains_key(CLASS).then_some(false),
+    }
 }
 
 /// Returns a setting by which the same login may get another name on the target, and the cluster that has it.

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_authorization::rule::ALL_NAMES;
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 
+use crate::migration::without_fences;
 use crate::settings::Settings;
 pub use ledger::{Ledger, plan_placeholders};
 
@@ -17,7 +18,17 @@ pub use ledger::{Ledger, plan_placeholders};
 const READING: [Operation; 4] = [Operation::All, Operation::Read, Operation::Describe, Operation::DescribeConfigs];
 
 /// Returns the target's rules for the source's rules and mirrored topics. The denials must be created first.
-pub fn plan_rules(settings: &Settings, rules: &[Rule], topics: &[String]) -> BTreeSet<Rule> {
+///
+/// `open_target` has the rules of a target that may have `allow.everyone.if.no.acl.found`. There, a denial for a prefix is
+/// never a copy's first rule, which would close it to all users and to the mirror.
+pub fn plan_rules(
+    settings: &Settings,
+    rules: &[Rule],
+    topics: &[String],
+    open_target: Option<&BTreeSet<Rule>>,
+) -> BTreeSet<Rule> {
+    // A migration's fence would keep the mirror from its copy, and would never be lifted there.
+    let rules = without_fences(rules);
     // As in MirrorMaker, a wildcard is mirrored if the topic filter selects it and names are kept. A denial then stays one.
     let copies_wildcard = settings.mirrored_name(ALL_NAMES).is_some_and(|name| name == ALL_NAMES);
     let mut planned = BTreeSet::new();
@@ -25,6 +36,11 @@ pub fn plan_rules(settings: &Settings, rules: &[Rule], topics: &[String]) -> BTr
     // The copied permissions by source topic. A copy without any needs denials too, since the target may grant its own.
     let mut permitted: BTreeMap<&str, Vec<Operation>> =
         topics.iter().map(|topic| (topic.as_str(), Vec::new())).collect();
+    // A copy that replaces its source must be as closed as that.
+    if let Some(present) = open_target.filter(|_| !settings.keeps_offsets) {
+        let patterns = BTreeSet::from_iter(present.iter().map(|rule| (rule.pattern.pattern_type, &*rule.pattern.name)));
+        permitted.retain(|topic, _| settings.mirrored_name(topic).is_some_and(|copy| is_covered(&patterns, &copy)));
+    }
     for rule in rules.iter().filter(|rule| rule.pattern.resource_type == ResourceType::Topic) {
         let is_literal = rule.pattern.pattern_type == PatternType::Literal;
         let names = match rule.permission {
@@ -48,6 +64,13 @@ pub fn plan_rules(settings: &Settings, rules: &[Rule], topics: &[String]) -> BTr
         planned.extend(limited.filter_map(|(name, _)| copy_rule(settings, rule, name)));
     }
     planned
+}
+
+/// Returns whether any of these patterns matches a topic.
+fn is_covered(patterns: &BTreeSet<(PatternType, &str)>, topic: &str) -> bool {
+    let mut prefixes = (1..=topic.len()).filter_map(|end| topic.get(..end));
+    [topic, ALL_NAMES].into_iter().any(|name| patterns.contains(&(PatternType::Literal, name)))
+        || prefixes.any(|prefix| patterns.contains(&(PatternType::Prefixed, prefix)))
 }
 
 /// Returns a rule's form for the copy of a topic, if it has one. Only the mirror may write to a mirrored topic, so

@@ -91,7 +91,8 @@ impl Copier {
         copier
     }
 
-    /// Requests an immediate save of the first position. A successor that found none would start at the source's end by then.
+    /// Requests an immediate save of the first position. A successor that found none would start wherever the source
+    /// starts or ends by then, and would not notice the records in between.
     pub fn save_start(&mut self) {
         self.must_save_start = true;
     }
@@ -286,7 +287,6 @@ impl Copier {
     /// Returns what has changed since the last snapshot, if anything. Snapshots must be saved in order.
     pub fn snapshot(&mut self) -> Option<Snapshot> {
         let cursor = self.cursor();
-        // An empty partition gets no entry among the connector's offsets, as in Java.
         let is_empty = cursor.position == Offset::ZERO && self.queue.is_empty();
         let is_untouched = self.latest.is_none() && is_empty && !self.must_save_start;
         let cursor = (self.latest != Some(cursor) && !is_untouched).then_some(cursor);

@@ -128,9 +128,11 @@ pub fn decide_start(
     }
     let next = logs.target_end.max(asked);
     let mut progress = begin(next.max(logs.source_start), logs.target_end);
-    // An empty copy starts wherever its source does.
+    // A new copy starts wherever its source does.
     if Offset::ZERO < logs.target_end {
         progress.miss(next..logs.source_start);
+    } else if let (Stored::Cursor(cursor), Some(Offset::ZERO)) = (stored, known) {
+        progress.miss(cursor.position..logs.source_start);
     }
     Ok(progress)
 }

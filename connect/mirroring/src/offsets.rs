@@ -131,6 +131,8 @@ pub fn validate(kind: Kind, partition: &Value, offset: Option<&Value>) -> Result
     }
     match (kind, offset["offset"].as_i64()) {
         (Kind::Source, Some(0..)) | (_, Some(0)) => Ok(()),
+        // The listed entry of an empty partition may be sent back.
+        (Kind::Source, Some(-1)) if matches!(stored(offset), Stored::Cursor(_)) => Ok(()),
         (Kind::Source, _) => {
             Err(format!("source offset {offset} must have a non-negative integer under the key 'offset'"))
         }

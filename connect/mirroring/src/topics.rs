@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::migration::fencing::{SEAL_KEY, is_seal};
 use crate::settings::{Settings, list};
 
 /// The fewest replicas of a topic whose replication factor is -1, if the cluster has that many brokers.
@@ -64,6 +65,7 @@ fn decide_key<'a>(
     let is_guarded = !settings.forces_target_defaults && affects_retention(key);
     match origin {
         _ if key == DISKLESS || key.starts_with(OWN_PREFIX) || settings.excluded_configs.matches(key) => None,
+        _ if key == SEAL_KEY && is_seal(value) => None,
         _ if !settings.keeps_offsets && VALIDATION_KEYS.contains(&key) => None,
         _ if settings.keeps_offsets && RETENTION_KEYS.contains(&key) => Some(Some(value)),
         Origin::Dynamic => Some(Some(value)),

@@ -12,7 +12,7 @@ use ottla_vocabulary::TopicId;
 use crate::endpoint::LazyAdmin;
 use crate::internal::{Follower, InternalTopic, Writer};
 use crate::report::Failure;
-use crate::rights::describe;
+use crate::rights::{describe, may_allow_everyone};
 use crate::{Context, SettingError};
 
 /// The number of ACLs in one request, well below a controller's limit of 10,000 records.
@@ -57,11 +57,16 @@ impl<'a> AclSync<'a> {
         let rules = self.source.get().await?.acls(&OF_TOPICS).await?;
         // An earlier list could be from before the source was set up again, without its rules.
         let topics = self.source.get().await?.topics().await?;
-        let planned = plan_rules(settings, &rules, &Vec::from_iter(topics.iter().map(|topic| topic.name.clone())));
         let followed = topics.iter().filter(|topic| !settings.is_cut_over(&topic.name));
         let sources: BTreeMap<_, _> =
             followed.filter_map(|topic| Some((settings.mirrored_name(&topic.name)?, topic.id))).collect();
         let mut present = BTreeSet::from_iter(self.target.get().await?.acls(&OF_TOPICS).await?);
+        let names = Vec::from_iter(topics.iter().map(|topic| topic.name.clone()));
+        let mut planned = plan_rules(settings, &rules, &names, None);
+        let if_open = plan_rules(settings, &rules, &names, Some(&present));
+        if if_open != planned && may_allow_everyone(self.target.get().await?).await? {
+            planned = if_open;
+        }
         let created = self.create(&(&planned - &present)).await;
         if created.is_ok() {
             present.extend(planned.iter().cloned());

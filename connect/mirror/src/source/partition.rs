@@ -398,7 +398,8 @@ impl Partition {
                 // A stored cursor may have no claim, so in a failback it is saved again before anything is written.
                 let saved = self.saved.filter(|_| !context.settings.policy.fails_back());
                 let mut copier = Box::new(start(progress, saved, codec));
-                if context.settings.starts_at_end {
+                // A failback decides where it starts only when the first records arrive.
+                if context.settings.starts_at_end || !context.settings.policy.fails_back() {
                     copier.save_start();
                 }
                 self.schedule.on_recovered(&mut copier, stored);

@@ -114,6 +114,18 @@ async fn missed_records_fail_every_task_until_exactly_their_loss_is_accepted() {
 }
 
 #[tokio::test]
+async fn the_first_records_of_a_partition_can_be_missed_too() {
+    for mode in ["", "ottla.identical.offsets=true"] {
+        let mut pair = Pair::of(Cluster::ottla().await, Cluster::ottla().await, mode);
+        pair.source.create("orders", 1, &[FOREVER]).await;
+        assert_eq!(copy_until(&pair, -1).await, None);
+        send(&pair.source, 0..10).await;
+        purge_and_send(&mut pair, 10, 10..11).await;
+        assert!(copy_until(&pair, 10).await.unwrap().ends_with(": orders:0:0-9"), "{mode}");
+    }
+}
+
+#[tokio::test]
 async fn a_deleted_transaction_marker_is_no_missed_record() {
     let mut pair = Pair::of(Cluster::ottla().await, Cluster::ottla().await, "");
     pair.source.create("orders", 1, &[FOREVER]).await;

@@ -110,6 +110,21 @@ async fn a_permission_never_arrives_without_the_denials_that_limit_it() {
 }
 
 #[tokio::test]
+async fn a_denial_for_a_prefix_is_the_first_rule_of_a_copy_only_if_that_is_closed_anyway() {
+    for (is_open, users) in [(true, &["ann"][..]), (false, &["ann", "kim"])] {
+        let target = Cluster::with_property(&format!("{SECURED}\nallow.everyone.if.no.acl.found={is_open}")).await;
+        let mut pair = Pair::of(Cluster::with_property(SECURED).await, target, "");
+        pair.source.create("hr.pay", 1, &[]).await;
+        // Permissions are created last, so this one shows that the denials are complete.
+        let rules = [rule(PatternType::Prefixed, "hr.", "User:kim", Permission::Deny), reader("other", "ann")];
+        pair.source.admin.create_acls(&rules).await.unwrap();
+        has_users(&mut pair.source, &["ann", "kim"]).await;
+        let _connector = pair.connector(Kind::Source);
+        has_users(&mut pair.target, users).await;
+    }
+}
+
+#[tokio::test]
 async fn a_default_of_the_target_applies_only_if_it_keeps_as_much_as_the_source() {
     let source = Cluster::with_property("log.retention.hours=-1\nlog.cleanup.policy=compact").await;
     let target = Cluster::with_property("log.retention.bytes=9\nlog.cleaner.delete.retention.ms=999999999").await;

@@ -37,7 +37,8 @@ pub fn fence(kind: ResourceType, name: &str) -> [Rule; 2] {
 pub fn fences(rules: &[Rule]) -> Vec<Rule> {
     let tags: BTreeSet<&Rule> = rules.iter().filter(|rule| is_tag(rule)).collect();
     let tagged: BTreeSet<Rule> = tags.iter().map(|&tag| Rule { host: ALL_HOSTS.to_owned(), ..tag.clone() }).collect();
-    rules.iter().filter(|&rule| tagged.contains(rule)).chain(tags).cloned().collect()
+    let limits = rules.iter().filter(|rule| read_limit_tag(rule).is_some());
+    rules.iter().filter(|&rule| tagged.contains(rule)).chain(limits).chain(tags).cloned().collect()
 }
 
 /// Returns the owner's rules: all but fences.
@@ -58,10 +59,11 @@ pub fn is_seal(value: &str) -> bool {
 }
 
 /// Returns the tag that keeps a sealed topic's own limit, which is empty if the topic inherits it. No topic has a colon in
-/// its name, so the tag covers none.
+/// its name, so the tag covers none. Its operation differs from a fence's, because version 1.0 would delete a fence's tag
+/// without restoring the limit.
 pub fn limit_tag(topic: &str, limit: &str) -> Rule {
     let [tag, _] = fence(ResourceType::Topic, &format!("{topic}:{SEAL_KEY}={limit}"));
-    tag
+    Rule { operation: Operation::AlterConfigs, ..tag }
 }
 
 /// Returns the topic and the limit of a [`limit_tag`].

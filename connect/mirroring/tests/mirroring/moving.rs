@@ -224,6 +224,8 @@ fn a_fence_is_told_from_the_owners_denial_and_needs_another_rule() {
     let [_, mut owners] = fence(ResourceType::Topic, "ord");
     let limit = limit_tag("orders", "5000");
     assert_eq!([&limit, &tag].map(read_limit_tag), [Some(("orders", "5000")), None]);
+    // Version 1.0 deletes every rule of this shape, without restoring the limit.
+    assert_ne!(limit, fence(ResourceType::Topic, &limit.pattern.name)[0]);
     let rules = [tag.clone(), limit.clone(), owners.clone(), denial.clone()];
     assert_eq!(fences(&rules), [denial, limit, tag]);
     assert_eq!(without_fences(&rules), BTreeSet::from([owners.clone()]));

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_mirroring::acls::{Ledger, plan_placeholders, plan_rules};
 use ottla_mirroring::client::{self, Role};
+use ottla_mirroring::migration::fencing::{FULL_SEAL, MARKER_SEAL, SEAL_KEY, fence, limit_tag};
 use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::recovery::{Logs, Recovery, decide_recovery};
 use ottla_mirroring::topics::{Origin, decide_replicas, follows_log_start, plan_config};
@@ -254,9 +255,41 @@ fn a_copy_allows_no_writes_and_nothing_that_the_source_denies() {
         (IDENTITY, "+Read *, -Read or..., -Delete *", "+Read orders, -Read orders, -Delete *"),
         ("ottla.failback.to=target", "+Read target.orders, -Read t...", ""),
     ] {
-        let planned = plan_rules(&Settings::parse(&config(line)).unwrap(), &rules(source), &["orders".to_owned()]);
+        let planned =
+            plan_rules(&Settings::parse(&config(line)).unwrap(), &rules(source), &["orders".to_owned()], None);
         assert_eq!(planned, rules(target).into_iter().collect(), "{source}");
     }
+}
+
+#[test]
+fn a_denial_for_a_prefix_closes_no_standby_that_is_open() {
+    for (line, source, present, planned) in [
+        ("", "-Read or..., -All *", "+Read other, +Read source.x...", ""),
+        ("", "-Read or...", "+Write source.orders", "-Read source.orders"),
+        ("", "-Read or...", "+Write source...", "-Read source.orders"),
+        ("", "-Read or...", "+Write *", "-Read source.orders"),
+        ("", "-Read or..., +Read orders", "", "-Read source.orders, +Read source.orders"),
+        ("", "-Read orders", "", "-Read source.orders"),
+        ("ottla.identical.offsets=true", "-Read or...", "", "-Read source.orders"),
+    ] {
+        let (settings, target) = (Settings::parse(&config(line)).unwrap(), BTreeSet::from_iter(rules(present)));
+        let found = plan_rules(&settings, &rules(source), &["orders".to_owned()], Some(&target));
+        assert_eq!(found, rules(planned).into_iter().collect(), "{source}; {present}");
+    }
+}
+
+#[test]
+fn a_standby_gets_neither_the_fence_nor_the_seal_of_a_migration() {
+    let settings = Settings::parse(&config("")).unwrap();
+    for (limit, is_copied) in [(FULL_SEAL, false), (MARKER_SEAL, false), ("6000", true)] {
+        let source = [(SEAL_KEY.to_owned(), (limit.to_owned(), Origin::Dynamic))].into();
+        let changes = plan_config(&settings, &source, &config("max.message.bytes=5000"), &config(""));
+        assert_eq!(changes.contains_key(SEAL_KEY), is_copied, "{limit}");
+    }
+    let [tag, denial] = fence(ResourceType::Topic, "orders");
+    let plan = |rules: &[Rule]| plan_rules(&settings, rules, &["orders".to_owned()], None).len();
+    assert_eq!(plan(&[tag, denial.clone(), limit_tag("orders", "5000")]), 0);
+    assert_eq!(plan(&[denial]), 1, "without a tag, the denial is the owner's");
 }
 
 #[test]
@@ -297,5 +330,7 @@ fn a_cursor_counts_only_next_to_its_own_offset() {
     let partition = offsets::source_partition("a", &("orders".into(), 0));
     assert_eq!(offsets::validate(Kind::Source, &partition, Some(&offset)), Ok(()));
     assert!(offsets::validate(Kind::Source, &partition, Some(&json!({"offset": -1}))).is_err());
+    let Recovery::Ready(empty, None) = decide_recovery(Stored::Nothing, logs, ProducerId(7)) else { unreachable!() };
+    assert_eq!(offsets::validate(Kind::Source, &partition, Some(&offsets::source_offset(&empty.cursor()))), Ok(()));
     assert!(offsets::validate(Kind::Checkpoint, &partition, Some(&json!({"offset": 0}))).is_err());
 }
