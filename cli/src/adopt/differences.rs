@@ -143,7 +143,7 @@ const DIFFERENCES: &[Difference] = &[
         |cluster| cluster.followers.contains(&Kind::KafkaMirrorMaker2),
         "A mirror runs without Java unless it needs it. Its workers have the same limits as Connect's. A failed \
          task makes the resource NotReady. Without Java, a permission that the source revokes leaves the target, unless \
-         ottla.revoke.acls is false. With Java, ACLs are copied only if sync.topic.acls.enabled is true.",
+         ottla.revoke.acls is false.",
     ),
 ];
 

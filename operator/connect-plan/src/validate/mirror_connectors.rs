@@ -71,14 +71,9 @@ pub(super) fn complete(connector: &mut Connector, ends: &Ends<'_>) {
     connector.config = config;
 }
 
-/// Adapts the defaults to Java's MirrorMaker. Only its launcher can count the target's brokers. It copies no ACLs unless the
-/// user asks for that, because it drops denials for prefixes and never revokes a permission.
+/// Adapts the defaults to Java's MirrorMaker. Only its launcher can count the target's brokers.
 pub(super) fn adapt_to_java(connectors: &mut [Connector]) {
-    for connector in connectors {
-        if connector.class() == SOURCE {
-            connector.config.entry("sync.topic.acls.enabled".to_owned()).or_insert_with(|| "false".to_owned());
-        }
-        let config = &mut connector.config;
+    for Connector { config, .. } in connectors {
         let mut keys =
             vec!["replication.factor", "checkpoints.topic.replication.factor", "heartbeats.topic.replication.factor"];
         if config.get("offset-syncs.topic.location").is_some_and(|side| side.trim() == "target") {

@@ -54,7 +54,7 @@ pub(super) fn decide(
         (Some("native"), None) => (Runtime::Native, forced),
         (Some("native"), Some(obstacle)) => {
             let message = format!(
-                "the annotation {RUNTIME} cannot be native, because {obstacle}; remove the annotation to use Apache's worker"
+                "the annotation {RUNTIME} cannot be native, because {obstacle}; to use Apache's worker, set it to java"
             );
             findings.refuse_as(WORKERS, Reason::NotSupported, message);
             (Runtime::Java, obstacle)

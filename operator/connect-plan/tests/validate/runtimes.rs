@@ -55,17 +55,16 @@ fn a_change_of_runtime_keeps_the_group_the_topics_and_the_connectors() {
     let [native, mut java] =
         ["native", "java"].map(|name| mirror(&format!("metadata: {{annotations: {{ottla.io/runtime: {name}}}}}")));
     let config = &mut java.connectors[0].config;
-    assert_eq!(config.remove("sync.topic.acls.enabled").unwrap(), "false");
     let replicas = config.insert("replication.factor".to_owned(), "-1".to_owned());
     assert_eq!(replicas.unwrap(), "${strimzienv:OTTLA_REPLICATION_FACTOR}");
     assert_eq!((native.group_id, native.topics, native.connectors), (java.group_id, java.topics, java.connectors));
 }
 
 #[test]
-fn java_gets_the_replicas_and_the_acls_that_the_user_asks_for() {
-    let workers = mirror(&with_setting("transforms: rename, replication.factor: 1, sync.topic.acls.enabled: true"));
+fn java_gets_the_replicas_that_the_user_asks_for_and_copies_acls_as_under_strimzi() {
+    let workers = mirror(&with_setting("transforms: rename, replication.factor: 1"));
     let config = &workers.connectors[0].config;
-    assert_eq!(["replication.factor", "sync.topic.acls.enabled"].map(|key| config[key].as_str()), ["1", "true"]);
+    assert_eq!((config["replication.factor"].as_str(), config.get("sync.topic.acls.enabled")), ("1", None));
 }
 
 fn running(fragment: &str, runtime: &str) -> String {
@@ -92,8 +91,10 @@ fn a_running_native_mirror_moves_to_java_only_on_request() {
     let (workers, findings) = support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment));
     let said = lines(&findings);
     assert!(workers.is_none() && said.contains("transforms") && said.contains("ottla.io/runtime to java"), "{said}");
-    let forced = format!("{fragment}\nmetadata: {{annotations: {{ottla.io/runtime: java}}}}");
-    assert_eq!(mirror(&forced).runtime, Runtime::Java);
+    let forced = |name| format!("{fragment}\nmetadata: {{annotations: {{ottla.io/runtime: {name}}}}}");
+    let said = lines(&support::workers(&minimal(Kind::KafkaMirrorMaker2, &forced("native"))).1);
+    assert!(said.contains("set it to java"), "{said}");
+    assert_eq!(mirror(&forced("java")).runtime, Runtime::Java);
 }
 
 #[test]
