@@ -2,7 +2,7 @@
 
 use ottla_crds::{Kind, Leaf, Path, Step};
 use ottla_plan::platform::Platform;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::support::{self, lines};
 
@@ -37,10 +37,15 @@ fn silent_fields(document: &Value, platform: &Platform, checked: &mut usize) -> 
     let kind = Kind::from_name(document["kind"].as_str().unwrap()).unwrap();
     let (base, base_findings) = support::any(document, platform);
     let mut silent = Vec::new();
+    // A mirror leaves out the invented keys of the schema's samples, with a warning that names the key instead of its path.
+    let known = json!({"refresh.topics.interval.seconds": "7", "max.poll.records": "7", "linger.ms": "7"});
     for leaf in kind.schema().leaves() {
         let mut document = document.clone();
         let Some(present) = slot(&mut document, &leaf.path).cloned() else { continue };
-        let samples: Vec<&Value> = leaf.samples.iter().filter(|sample| **sample != present).collect();
+        let mut samples: Vec<&Value> = leaf.samples.iter().filter(|sample| **sample != present).collect();
+        if kind != Kind::KafkaConnect && leaf.path.to_string().ends_with(".config") {
+            samples.push(&known);
+        }
         let is_shown = samples.iter().any(|sample| {
             *slot(&mut document, &leaf.path).unwrap() = (*sample).clone();
             let (model, findings) = support::any(&document, platform);
