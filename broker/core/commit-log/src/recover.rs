@@ -134,8 +134,7 @@ impl Log {
             unreadable: None,
         };
         if log.segments.is_empty() {
-            log.segments = vec![Segment::create(log.place(), log.log_start, now.wall)?];
-            log.note_folder_unsynced();
+            log.create_first_segment(now)?;
         }
         let had_failed = log.files.facts(&log.folder.join(SYNC_FAILED))?.is_some();
         if had_failed {
@@ -153,6 +152,12 @@ impl Log {
             log.flush()?; // the next recovery would not accept the gaps that this one has
         }
         Ok((log, recovery))
+    }
+
+    fn create_first_segment(&mut self, now: Now) -> Result<(), FileError> {
+        self.segments = vec![Segment::create(self.place(), self.log_start, now.wall)?];
+        self.note_folder_unsynced();
+        Ok(())
     }
 
     fn load(

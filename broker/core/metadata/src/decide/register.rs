@@ -76,8 +76,7 @@ fn register_broker(
         None => {
             let former_epoch = existing.map_or(-2, |broker| broker.epoch.0);
             let stopped_cleanly = has_previous_epoch && former_epoch == request.previous_broker_epoch;
-            let keeps_elr = context.image.features.elr_enabled();
-            let change = match stopped_cleanly || !keeps_elr {
+            let change = match stopped_cleanly || !context.image.features.elr_enabled() {
                 true => BrokerChange::Leaves(id),
                 false => BrokerChange::StoppedUncleanly(id),
             };
