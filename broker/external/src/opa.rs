@@ -21,9 +21,8 @@ use tokio::time::Instant;
 /// which calls that wait for their turn give up.
 const POLICY: &str = "opa.authorizer.url.policy";
 
-/// How long after its expiry a decision counts as in use. With the default expiry, an outage then revives no right that was
-/// revoked more than 30 seconds earlier.
-const IN_USE_MAX: Duration = Duration::from_secs(10);
+/// The age up to which an expired decision is used while the server is unavailable. The Kafka plug-in caches for as long.
+const OUTAGE_AGE_MAX: Duration = Duration::from_secs(60 * 60);
 
 pub(crate) struct Opa {
     engine: Engine,
@@ -52,10 +51,17 @@ enum Engine {
 /// The hash of a query. Clients choose the names in a query, which can be 32 KiB long.
 type Key = [u8; 32];
 
+struct Decision {
+    allows: bool,
+    decided: Instant,
+    /// When the server is asked again.
+    expires: Instant,
+}
+
 /// Decisions in two generations. When the recent one is full, it replaces the older one.
 struct Cache {
-    recent: HashMap<Key, (bool, Instant)>,
-    older: HashMap<Key, (bool, Instant)>,
+    recent: HashMap<Key, Decision>,
+    older: HashMap<Key, Decision>,
     generation_max: usize,
     expiry: Duration,
 }
@@ -142,15 +148,22 @@ impl Policy for Opa {
     fn ask<'a>(&'a self, caller: &'a Caller<'a>, action: &'a Action) -> PendingRuling<'a> {
         Box::pin(async move {
             let key = self.key(caller, action);
-            let in_use = if self.outlasts_outage { self.cache.lock().in_use(&key, Instant::now()) } else { None };
-            let allows = match self.evaluate(input(caller, action)).await {
-                Ok(allows) => allows,
-                Err(Failure::Policy) => return Ok(Ruling::Deny("OpaPolicyError")),
-                // Otherwise even a restart of the server would fail running clients, which do not retry a denial.
-                Err(Failure::Server) => in_use.ok_or_else(|| Ruling::of(self.allows_on_error, "OpaUnavailable"))?,
-            };
-            self.cache.lock().insert(key, allows, Instant::now());
-            Ok(Ruling::of(allows, "OpaPolicy"))
+            match self.evaluate(input(caller, action)).await {
+                Ok(allows) => {
+                    self.cache.lock().insert(key, allows, Instant::now());
+                    Ok(Ruling::of(allows, "OpaPolicy"))
+                }
+                Err(Failure::Policy) => Ok(Ruling::Deny("OpaPolicyError")),
+                // Without the last decision, even a restart of the server would fail clients, which do not retry a denial.
+                Err(Failure::Server) => {
+                    let last =
+                        if self.outlasts_outage { self.cache.lock().prolong(&key, Instant::now()) } else { None };
+                    match last {
+                        Some(allows) => Ok(Ruling::of(allows, "OpaPolicy")),
+                        None => Err(Ruling::of(self.allows_on_error, "OpaUnavailable")),
+                    }
+                }
+            }
         })
     }
 }
@@ -182,17 +195,15 @@ impl Cache {
     }
 
     fn get(&self, key: &Key, now: Instant) -> Option<bool> {
-        self.younger_than(self.expiry, key, now)
+        let decision = self.recent.get(key).or_else(|| self.older.get(key))?;
+        (now < decision.expires).then_some(decision.allows)
     }
 
-    /// Like [`Cache::get`], but also returns a decision that has just expired.
-    fn in_use(&self, key: &Key, now: Instant) -> Option<bool> {
-        self.younger_than(self.expiry + IN_USE_MAX, key, now)
-    }
-
-    fn younger_than(&self, age: Duration, key: &Key, now: Instant) -> Option<bool> {
-        let (allows, decided) = self.recent.get(key).or_else(|| self.older.get(key))?;
-        (now.duration_since(*decided) < age).then_some(*allows)
+    /// Returns the last decision during an outage, and puts off its expiry so that not every request waits for the server.
+    fn prolong(&mut self, key: &Key, now: Instant) -> Option<bool> {
+        let decision = self.recent.get_mut(key).or_else(|| self.older.get_mut(key))?;
+        decision.expires = (now + self.expiry).min(decision.decided + OUTAGE_AGE_MAX);
+        self.get(key, now)
     }
 
     fn insert(&mut self, key: Key, allows: bool, now: Instant) {
@@ -200,7 +211,7 @@ impl Cache {
             self.older = std::mem::take(&mut self.recent);
         }
         if 0 < self.generation_max {
-            self.recent.insert(key, (allows, now));
+            self.recent.insert(key, Decision { allows, decided: now, expires: now + self.expiry });
         }
     }
 }

@@ -110,6 +110,22 @@ async fn by_default_a_decision_lasts_twenty_seconds_or_through_an_outage() {
 }
 
 #[tokio::test]
+async fn an_outage_keeps_even_a_rarely_used_decision_but_only_for_an_hour() {
+    let provider = Provider::start(None);
+    let services = start(&opa(&provider.url("/allow"))).await.unwrap();
+    let (allowed, unavailable) = (Ruling::Allow("OpaPolicy"), Ruling::Deny("OpaUnavailable"));
+    for (status, expected, minutes) in
+        [(200, allowed, 5), (503, allowed, 45), (503, allowed, 10), (503, unavailable, 0)]
+    {
+        provider.serve("/allow", move |_| (status, json!({ "result": true })));
+        assert_eq!(reads(&services, "alice", "orders").await, expected);
+        tokio::time::pause();
+        tokio::time::advance(std::time::Duration::from_secs(60 * minutes)).await;
+        tokio::time::resume();
+    }
+}
+
+#[tokio::test]
 async fn a_proxy_cannot_make_a_policy_server_seem_down() {
     if !is_rerun() {
         rerun_with("opa::a_proxy_cannot_make_a_policy_server_seem_down", &[("HTTP_PROXY", "socks5://unsupported")]);
