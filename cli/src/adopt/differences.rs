@@ -3,7 +3,7 @@
 //! A test compares the list with the table in docs/migrate/from-strimzi.md#what-behaves-differently.
 
 use ottla_crds::Kind;
-use ottla_crds::kafka::KafkaSpec;
+use ottla_crds::kafka::{AuthorizationType, KafkaSpec};
 
 /// The facts that decide which differences apply.
 pub(super) struct Cluster<'a> {
@@ -86,6 +86,21 @@ const DIFFERENCES: &[Difference] = &[
          ahead.",
     ),
     (
+        "OPA",
+        |cluster| has_default_decision_time(cluster.spec, "OpaAuthorizer", "opa.authorizer.cache.expire.after.seconds"),
+        "Decisions are cached for 20 seconds, so OPA gets more requests. For Strimzi's hour, set expireAfterMs to \
+         3600000, or with type custom opa.authorizer.cache.expire.after.seconds to 3600.",
+    ),
+    (
+        "Keycloak",
+        |cluster| {
+            let key = "strimzi.authorization.grants.refresh.period.seconds";
+            has_default_decision_time(cluster.spec, "KeycloakAuthorizer", key)
+        },
+        "Grants are refreshed every 20 seconds, so Keycloak gets more requests. For Strimzi's minute, set \
+         grantsRefreshPeriodSeconds to 60, or with type custom strimzi.authorization.grants.refresh.period.seconds.",
+    ),
+    (
         "JMX",
         |cluster| cluster.spec.cluster().jmx_options.is_some() || cluster.spec.jmx_trans.is_some(),
         "There is no JMX port, so jmxOptions and jmxTrans have no effect. Agents must scrape port 9404.",
@@ -146,6 +161,19 @@ const DIFFERENCES: &[Difference] = &[
          ottla.revoke.acls is false.",
     ),
 ];
+
+/// Returns whether a cluster uses the authorizer `class`, and sets neither the `key` for its decisions' time nor its field.
+fn has_default_decision_time(spec: &KafkaSpec, class: &str, key: &str) -> bool {
+    let cluster = spec.cluster();
+    let Some(authorization) = &cluster.authorization else { return false };
+    let (used, field) = match authorization.type_ {
+        Some(AuthorizationType::Opa) => ("OpaAuthorizer", authorization.expire_after_ms),
+        Some(AuthorizationType::Keycloak) => ("KeycloakAuthorizer", authorization.grants_refresh_period_seconds),
+        Some(AuthorizationType::Custom) => (authorization.authorizer_class.as_deref().unwrap_or_default(), None),
+        Some(AuthorizationType::Simple) | None => return false,
+    };
+    used.ends_with(class) && field.is_none() && cluster.setting(key).is_none()
+}
 
 /// Returns the subject and the text of each difference that applies to a cluster.
 pub(super) fn of(cluster: &Cluster<'_>) -> impl Iterator<Item = (&'static str, &'static str)> {

@@ -52,9 +52,13 @@ fn only_the_differences_that_apply_are_named() {
     let expect = |shell: &Shell, more: &[&str]| assert_eq!(subjects(shell), [&general, more].concat());
     expect(&cluster(&json!({}), "4.4.0", ""), &[]);
     expect(&cluster(&json!({}), "3.9.1", ""), &["version", "old clients"]);
+    expect(&cluster(&json!({"kafka": {"authorization": {"type": "opa", "expireAfterMs": 1000}}}), "4.4.0", ""), &[]);
     for (spec, subject) in [
         (json!({"kafka": {"jmxOptions": {}}}), "JMX"),
         (json!({"jmxTrans": {}}), "JMX"),
+        (json!({"kafka": {"authorization": {"type": "opa"}}}), "OPA"),
+        (json!({"kafka": {"authorization": {"type": "custom", "authorizerClass": "a.OpaAuthorizer"}}}), "OPA"),
+        (json!({"kafka": {"authorization": {"type": "keycloak"}}}), "Keycloak"),
         (json!({"entityOperator": {"topicOperator": {}}}), "topics and users"),
         (json!({"cruiseControl": {}}), "Cruise Control"),
         (json!({"kafkaExporter": {}}), "Kafka Exporter"),
