@@ -9,7 +9,7 @@ use std::ops::Range;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::{StreamExt, stream};
 use ottla_console_cluster::{Call, Problem, Reply, Zone};
-use ottla_http::{Body, Bytes};
+use ottla_http::{Body, Bytes, StatusCode};
 use ottla_search::{Filter, Format, Match, Part, SchemaId, Side};
 use serde_json::{Value, json};
 
@@ -38,6 +38,12 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     let filter = if places.is_some() { Filter::all() } else { filter };
     let stretches: VecDeque<Stretch> = match places {
         Some(places) => places.into(),
+        None if plan.meets_open_transaction => {
+            let answer = "An open transaction hides the newest messages, so the file would be incomplete.";
+            let remedy = "Try again when it has ended, or add an until: from before it began to the search line.";
+            let attempt = format_args!("export topic {}", plan.line.topic);
+            return Err(Problem::new(StatusCode::CONFLICT, attempt, answer, remedy));
+        }
         None => plan.failures.into_values().try_for_each(Err).map(|()| plan.ranges.into_iter().collect())?,
     };
     let (topic, is_csv) = (plan.line.topic.clone(), extension == "csv");
@@ -155,7 +161,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_committed_messages_are_exported_and_an_open_transaction_is_named() {
+    async fn only_committed_messages_are_exported_and_an_open_transaction_refuses_a_whole_export() {
         let folder = tempfile::tempdir().unwrap();
         let broker = OttlaBroker::start_configured(folder.path(), &[]).unwrap();
         let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
@@ -174,9 +180,9 @@ mod tests {
             }
         }
         let cluster = Cluster::start(ClusterSettings::default(), connection);
-        let request = Request {
+        let request = |uri| Request {
             method: Method::GET,
-            uri: Uri::from_static("/?q=orders&as=jsonl"),
+            uri: Uri::from_static(uri),
             headers: HeaderMap::new(),
             body: Bytes::new(),
             client: ([127, 0, 0, 1], 1).into(),
@@ -184,7 +190,10 @@ mod tests {
             subject: None,
         };
         let (path, visitor) = (["messages", "export"].map(str::to_owned), Visitor::of_console(String::new(), &cluster));
-        let export = answer(&Call::new(&request, &path, Arc::clone(&cluster), visitor).unwrap()).await;
+        let call = |uri| Call::new(&request(uri), &path, Arc::clone(&cluster), Arc::clone(&visitor)).unwrap();
+        let Err(refusal) = Box::pin(route(&call("/?q=orders&as=jsonl"))).await else { panic!("it was exported") };
+        assert!(refusal.status == 409 && refusal.answer.contains("An open transaction"), "{refusal:?}");
+        let export = answer(&call("/?q=orders&as=jsonl&places=0:0,0:1,0:2")).await;
         let search = answer(&post(&cluster, "messages/search", &json!({"line": "orders"}))).await;
         for text in [&export, &search] {
             let shown = ["was-aborted", "was-committed", "is-open"].map(|value| text.contains(value));
