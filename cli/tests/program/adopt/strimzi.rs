@@ -48,7 +48,18 @@ fn column(shell: &Shell, line: &str, kind: &str, column: &str) -> Vec<String> {
 #[test]
 fn only_the_differences_that_apply_are_named() {
     let subjects = |shell: &Shell| column(shell, CHECK, "difference", "subject");
-    let general = ["scripts", "pods", "metrics", "logs", "scaling down", "healing", "drains", "pools"];
+    let general = [
+        "scripts",
+        "pods",
+        "metrics",
+        "logs",
+        "scaling down",
+        "healing",
+        "drains",
+        "pools",
+        "replicas",
+        "deleted topics",
+    ];
     let expect = |shell: &Shell, more: &[&str]| assert_eq!(subjects(shell), [&general, more].concat());
     expect(&cluster(&json!({}), "4.4.0", ""), &[]);
     expect(&cluster(&json!({}), "3.9.1", ""), &["version", "old clients"]);
