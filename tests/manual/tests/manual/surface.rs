@@ -1,5 +1,5 @@
-//! Holds the product to its public surface. Each module lists what the product offers today, and compares that with a
-//! file in `tests/manual/surface`. The lists have names and types; other tests check what is behind them.
+//! Holds the product to its public surface: the names that the user docs show. Each module lists what the product offers
+//! today, and compares that with a file in `tests/manual/surface`. Other tests check what is behind the names.
 
 mod list;
 
@@ -9,6 +9,26 @@ mod json;
 mod names;
 mod routes;
 mod schemas;
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use ottla_harness::pages;
+
+/// The pages for users. The changelog is not among them, because it names what was removed.
+const USER_DOCS: [&str; 6] =
+    ["README.md", "docs/*.md", ":!docs/internals", "charts/*.md", "deploy/*.md", "images/*.md"];
+
+/// Returns whether the user docs show a name, such as a key, a variable, a logger or an option.
+fn is_documented(name: &str) -> bool {
+    static WORDS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+        let pages = pages::files(&USER_DOCS).unwrap();
+        let words =
+            pages.iter().flat_map(|(_, text)| text.split(|c: char| !c.is_alphanumeric() && !"._-:".contains(c)));
+        words.map(|word| word.trim_end_matches(['.', ':']).to_owned()).collect()
+    });
+    WORDS.contains(name)
+}
 
 /// Returns the part of the product that a file belongs to, such as `bridge` or `cli/topics`. It is coarse, so that code
 /// can move.

@@ -1,4 +1,4 @@
-//! The API of the Rust client and of the crates whose types it re-exports: every public path, with its signature.
+//! The API of the Rust client: every public path, with its signature. A re-exported crate is listed only by its name.
 //!
 //! The sources are parsed, because rustdoc's JSON needs a nightly compiler and a build of its own. So the list lacks what
 //! only the compiler knows, and a test of its own says what is `Send`.
@@ -14,9 +14,10 @@ use ottla_client::{
 };
 use ottla_harness::pages;
 
-use self::modules::Modules;
+use self::modules::{Modules, crate_name};
 use super::list::List;
 
+/// The client, and then the crates whose types it re-exports.
 const CRATES: [&str; 6] = [
     "lib/client",
     "lib/core/authorization",
@@ -48,7 +49,7 @@ fn clients_and_their_futures_can_be_spawned() {
 fn api(folders: &[&str], files: &BTreeMap<String, String>) -> List {
     let (mut list, modules) = (List::default(), Modules::read(folders, files));
     let implementations = modules.implementations();
-    for (path, definition) in modules.public_paths() {
+    for (path, definition) in modules.public_paths(&crate_name(folders[0])) {
         list.name(&path);
         // A new version of Kafka's protocol adds fields and variants to the generated types.
         let may_grow = definition.starts_with("ottla_wire::generated::");

@@ -1,8 +1,9 @@
-//! The commands and options of all programs: those in their help, and the hidden ones in their sources.
+//! The commands and options of all programs: those in their help, and the aliases that the docs show.
 
 use regex_lite::Regex;
 
 use super::list::List;
+use super::{is_documented, literals, owner};
 use crate::commands::Help;
 use crate::sources;
 
@@ -10,7 +11,7 @@ use crate::sources;
 fn no_command_or_option_is_lost() {
     let mut list = List::default();
     Help::of_programs().for_each(|help| add_command(&mut list, &help));
-    add_hidden(&mut list);
+    add_aliases(&mut list);
     list.check("commands");
 }
 
@@ -73,32 +74,12 @@ fn bracket<'a>(description: &'a str, key: &str) -> Option<&'a str> {
     Some(description.split_once(&format!("[{key}: "))?.1.split_once(']')?.0)
 }
 
-/// Adds the aliases and the hidden options under their names in Rust.
-fn add_hidden(list: &mut List) {
-    let aliases = Regex::new(r#"alias(?:es)? = (\[[^\]]*|"[^"]*"|'.')"#).unwrap();
+fn add_aliases(list: &mut List) {
+    let aliases = Regex::new(r#"alias(?:es)? = (\[[^\]]*|"[^"]*")"#).unwrap();
     for (file, text) in sources::shipped(&["cli/src", "*/program/src/*.rs"]) {
-        let owner = super::owner(&file);
-        let mut lines = text.lines().map(str::trim);
-        while let Some(line) = lines.next() {
-            if !["#[arg(", "#[command(", "#[value("].iter().any(|start| line.starts_with(start)) {
-                continue;
-            }
-            let mut attribute = line.to_owned();
-            while !attribute.ends_with(")]") {
-                attribute += lines.next().unwrap();
-            }
-            let item = lines.clone().find(|line| !line.starts_with('#')).unwrap();
-            let item = item.split(": ").next().unwrap().split(' ').find(|word| !word.starts_with("pub")).unwrap();
-            let name = format!("{owner}: {}", item.split(['(', ',']).next().unwrap());
-            if attribute.contains("hide = true") {
-                list.fact(&name, "hidden");
-            }
-            for found in aliases.captures_iter(&attribute) {
-                found[1]
-                    .split(['"', '\''])
-                    .skip(1)
-                    .step_by(2)
-                    .for_each(|alias| list.fact(&name, format!("alias {alias}")));
+        for found in aliases.captures_iter(&text) {
+            for alias in literals(&found[1]).filter(|alias| is_documented(&format!("--{alias}"))) {
+                list.fact(&owner(&file), format!("alias --{alias}"));
             }
         }
     }

@@ -43,7 +43,7 @@ impl List {
         ensure!(
             lost.is_empty(),
             "{shown} promises what the product no longer has:\n{lost}\nNew in the product:\n{new}\n\
-             Restore what was lost; see CONTRIBUTING.md#keep-the-promises"
+             Restore what was lost, or give its upgrade step; see CONTRIBUTING.md#keep-the-promises"
         );
         if accepts {
             let text = format!("# Extended by `{ACCEPT}`.\n{}", self.without(&List::default()));

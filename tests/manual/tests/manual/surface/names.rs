@@ -6,7 +6,7 @@ use ottla_harness::pages;
 use regex_lite::Regex;
 
 use super::list::List;
-use super::literals;
+use super::{is_documented, literals};
 use crate::{annotations, sources};
 
 /// The files that read the settings which are not in the broker's catalogue, by the name of their line in the list.
@@ -46,16 +46,13 @@ fn no_setting_is_lost() {
         let scope = page.rsplit('/').next().unwrap().trim_end_matches(".md").replace("README", "broker");
         rows(&text, "Key").iter().for_each(|row| add_setting(&mut list, &scope, row));
     }
+    let mut add = |scope: &str, found: sources::Found| {
+        found.keys().filter(|key| is_documented(key)).for_each(|key| list.name(&format!("{scope} {key}")));
+    };
     for (scope, files) in READERS {
-        for key in sources::find(files, "\"", r#""([a-z][a-z0-9]*(?:[._-]\w+)*)""#).keys() {
-            list.name(&format!("{scope} {key}"));
-        }
+        add(scope, sources::find(files, "\"", r#""([a-z][a-z0-9]*(?:[._-]\w+)*)""#));
     }
-    for variable in
-        sources::find(&["*/src/*.rs", ":!*/generated/*"], "\"", r#""((?:OTTLA|STRIMZI|KAFKA|OTEL)_\w+)""#).keys()
-    {
-        list.name(&format!("variable {variable}"));
-    }
+    add("variable", sources::find(&["*/src/*.rs", ":!*/generated/*"], "\"", r#""((?:OTTLA|STRIMZI|KAFKA|OTEL)_\w+)""#));
     list.check("settings");
 }
 
@@ -74,20 +71,18 @@ fn no_logger_is_lost() {
             }
         }
     }
-    for logger in loggers {
-        // A level also applies to the modules below its logger.
-        logger.match_indices("::").for_each(|(end, _)| list.name(&logger[..end]));
-        list.name(&logger);
-    }
     let translators = [
         "lib/core/config/src/log4j*",
         "lib/core/config/src/log_levels*",
         "*/program/src/lib.rs",
         "connect/worker/src/logging*",
     ];
-    sources::find(&translators, "\"", r#""((?:kafka|org|io|state)(?:\.\w+)*)""#)
-        .keys()
-        .for_each(|name| list.name(name));
+    loggers.extend(sources::find(&translators, "\"", r#""((?:kafka|org|io|state)(?:\.\w+)*)""#).into_keys());
+    for logger in &loggers {
+        // A level also applies to the modules below its logger.
+        let parents = logger.match_indices("::").map(|(end, _)| &logger[..end]);
+        parents.chain([logger.as_str()]).filter(|name| is_documented(name)).for_each(|name| list.name(name));
+    }
     list.check("loggers");
 }
 

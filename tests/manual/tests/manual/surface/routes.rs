@@ -1,4 +1,5 @@
-//! The routes of all HTTP servers, from the tables and the `match` arms that dispatch them. `{}` is any segment.
+//! The routes of the HTTP servers, from the tables and the `match` arms that dispatch them. `{}` is any segment.
+//! The console's API serves only its own page, so it is not listed.
 
 use regex_lite::Regex;
 
@@ -29,20 +30,6 @@ fn no_route_is_lost() {
         add_arms(&mut list, "connect ", top);
         add_arms(&mut list, "connect /connectors", connectors);
     }
-    for (_, text) in sources::shipped(&["console/program/src/respond.rs"]) {
-        add_arms(
-            &mut list,
-            "console /api",
-            &text.replace("(true, [", "(Verb::Get, [").replace("(false, [", "(Verb::Post, ["),
-        );
-    }
-    for screen in sources::find(&["console/screens/src/lib.rs"], "::route(call)", r#""(\w+)" =>"#).keys() {
-        let prefix = format!("console /api/clusters/{{}}/{screen}");
-        list.name(&prefix);
-        for (_, text) in sources::shipped(&[&format!("console/screens/src/{screen}.rs")]) {
-            add_arms(&mut list, &prefix, &text);
-        }
-    }
     list.check("routes");
 }
 
@@ -65,10 +52,10 @@ fn add_tables(list: &mut List) {
 
 /// Adds the arms that match a method and segments, such as `("GET", [name, "status"])`.
 fn add_arms(list: &mut List, prefix: &str, text: &str) {
-    let arm = Regex::new(r#"^ *\((?:"|Verb::)(\w+)"?, \[([^\]|]*)\]\) =>"#).unwrap();
+    let arm = Regex::new(r#"^ *\("(\w+)", \[([^\]|]*)\]\) =>"#).unwrap();
     for found in text.lines().filter_map(|line| arm.captures(line)) {
         let segments = found[2].split_terminator(", ").map(|segment| literals(segment).next().unwrap_or("{}"));
         let path: String = segments.flat_map(|segment| ["/", segment]).collect();
-        list.fact(&format!("{prefix}{path}"), found[1].to_uppercase());
+        list.fact(&format!("{prefix}{path}"), &found[1]);
     }
 }

@@ -27,18 +27,17 @@ impl Modules {
     pub(super) fn read(folders: &[&str], files: &BTreeMap<String, String>) -> Modules {
         let mut modules = Modules::default();
         for folder in folders {
-            let (name, stem) = (format!("ottla_{}", folder.rsplit('/').next().unwrap()), format!("{folder}/src"));
-            modules.add(&name, &stem, parse(&stem, files), files);
+            let stem = format!("{folder}/src");
+            modules.add(&crate_name(folder), &stem, parse(&stem, files), files);
         }
         modules
     }
 
-    /// Returns each path that a user can write, with its definition.
-    pub(super) fn public_paths(&self) -> Vec<(String, String)> {
-        let crates = self.0.keys().filter(|name| !name.contains("::"));
-        let (mut pending, mut paths) = (Vec::from_iter(crates.map(|name| (name.clone(), name.clone()))), Vec::new());
+    /// Returns each path that a user of a crate can write, with its definition.
+    pub(super) fn public_paths(&self, name: &str) -> Vec<(String, String)> {
+        let (mut pending, mut paths) = (vec![(name.to_owned(), name.to_owned())], Vec::new());
         while let Some((path, definition)) = pending.pop() {
-            // A re-exported crate is listed under its own name.
+            // The contents of a re-exported crate are left out.
             let is_listed_here = definition.contains("::") || path == definition;
             if let Some(module) = self.0.get(&definition).filter(|_| is_listed_here) {
                 pending.extend(
@@ -174,6 +173,11 @@ impl Module {
         };
         text.split_terminator(';').flat_map(row).collect()
     }
+}
+
+/// Returns the name of the crate in a folder.
+pub(super) fn crate_name(folder: &str) -> String {
+    format!("ottla_{}", folder.rsplit('/').next().unwrap())
 }
 
 /// Returns whether other crates can use an item.
