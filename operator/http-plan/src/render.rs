@@ -201,7 +201,7 @@ fn peers_service(servers: &Servers) -> Object {
 }
 
 /// Renders the NetworkPolicy. The API also admits the other servers, the operator and the console; the management
-/// port admits [`scrapers`]. Like the Services, it names the ports.
+/// port admits [`scrapers`]. The ports are numbers, because some networks take a named port for all ports.
 ///
 /// Policies add up, so none is rendered that would keep nobody from anything.
 fn policy(servers: &Servers, settings: &Settings) -> Option<Object> {
@@ -216,11 +216,7 @@ fn policy(servers: &Servers, settings: &Settings) -> Option<Object> {
         callers.extend([parts::peer(servers.names().selector(), None), parts::operator_peer(settings)]);
         callers.extend(parts::console_peer(settings).filter(|_| !servers.is_bridge()));
     }
-    let rule = |((name, number), from): ((&str, u16), _)| {
-        let mut rule = parts::ingress_rule(number, from);
-        rule.ports.iter_mut().flatten().for_each(|port| port.port = Some(IntOrString::String(name.to_owned())));
-        rule
-    };
+    let rule = |((_, number), from)| parts::ingress_rule(number, from);
     let ingress = ports(servers).into_iter().zip([callers, scrapers]).map(rule).collect();
     let metadata = servers.metadata(&servers.names().component(), &Metadata::default());
     Some(parts::network_policy(metadata, servers.names().selector(), ingress))
