@@ -67,7 +67,9 @@ fn write_folder(chart: &Path, architectures: &BTreeSet<String>, folder: &Path) -
             json!({"name": definition["metadata"]["name"], "version": version["name"], "kind": kind, "displayName": kind})
         }));
     }
-    let mut version = service_version(chart, &owned)?;
+    let objects = documents(&chart::render(&kubernetes::helm()?, chart, &[])?)?;
+    write(&manifests.join("network-policy.yaml"), &serde_yaml::to_string(&network_policy(&objects)?)?)?;
+    let mut version = service_version(chart, &installation(objects)?, &owned)?;
     for architecture in architectures {
         version["metadata"]["labels"][format!("operatorframework.io/arch.{architecture}")] = json!("supported");
     }
@@ -75,9 +77,8 @@ fn write_folder(chart: &Path, architectures: &BTreeSet<String>, folder: &Path) -
 }
 
 /// Returns the ClusterServiceVersion.
-fn service_version(chart: &Path, owned: &[Value]) -> Result<Value> {
+fn service_version(chart: &Path, install: &Value, owned: &[Value]) -> Result<Value> {
     let about: Value = serde_yaml::from_str(&fs::read_to_string(chart.join("Chart.yaml"))?)?;
-    let install = installation(chart)?;
     let operator = &install["deployments"][0]["spec"]["template"]["spec"]["containers"][0];
     let mut images = vec![json!({"name": "operator", "image": operator["image"]})];
     images.extend(items(&operator["env"]).filter_map(|variable| {
@@ -120,18 +121,29 @@ fn service_version(chart: &Path, owned: &[Value]) -> Result<Value> {
     }))
 }
 
+/// Returns the chart's NetworkPolicy for whichever namespace OLM installs the operator in. It admits that namespace.
+fn network_policy(objects: &[Value]) -> Result<Value> {
+    let policy = objects.iter().find(|object| object["kind"] == "NetworkPolicy");
+    let mut policy = policy.context("the chart has no NetworkPolicy")?.clone();
+    policy["metadata"] = json!({"name": policy["metadata"]["name"], "labels": policy["metadata"]["labels"]});
+    policy["spec"]["ingress"] = json!([{"from": [{"podSelector": {}}]}]);
+    Ok(policy)
+}
+
 /// Returns the chart's Deployment and rights in OLM's form.
-fn installation(chart: &Path) -> Result<Value> {
+fn installation(objects: Vec<Value>) -> Result<Value> {
     let mut deployment = Value::Null;
     let mut rules = Vec::new();
     let mut cluster_rules = Vec::new();
-    for object in documents(&chart::render(&kubernetes::helm()?, chart, &[])?)? {
+    for object in objects {
         match object["kind"].as_str().unwrap_or_default() {
             "Deployment" => deployment = object,
             "Role" => rules.extend(items(&object["rules"]).cloned()),
             "ClusterRole" => cluster_rules.extend(items(&object["rules"]).cloned()),
             // OLM creates the account and the bindings. The ConfigMap of loggers is optional, and an upgrade would empty it.
             "ServiceAccount" | "RoleBinding" | "ClusterRoleBinding" | "ConfigMap" => {}
+            // The bundle has it as a manifest of its own.
+            "NetworkPolicy" => {}
             kind => bail!("the OLM bundle has no place for the chart's {kind}"),
         }
     }
