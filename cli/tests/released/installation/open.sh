@@ -60,8 +60,9 @@ check_tenant() {
 check_safety_net() {
     ottla consume synced --end | diff - <(seq 100)
     await prints 'Created topic deleted.*Deleted topic deleted' ottla audit --topic deleted
-    await ottla topics restore deleted --dry-run
-    ottla topics restore deleted
+    # The release did not record whether the share group had read this topic.
+    await ottla topics restore deleted --accept-loss share-groups --dry-run
+    ottla topics restore deleted --accept-loss share-groups
     ottla consume deleted --group latecomers --end | diff - <(seq 21 50)
 }
 
