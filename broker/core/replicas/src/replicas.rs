@@ -133,28 +133,27 @@ impl Replicas {
         directories: Vec<FoundDirectory>,
     ) -> Replicas {
         let found = folders::found_folders(&*files, &directories);
-        let stops = directories.iter().filter_map(|found| found.opened.as_ref().ok()?.stopped_at());
-        let downtime = stops.max().unwrap_or(Timestamp(0))..disks.runtime().now().wall;
-        let backlogs = Arc::clone(view.usage(Part::Backlog));
-        let tails = Arc::new(Tails::new(view.usage(Part::FetchSessions)));
+        let stopped_at = directories.iter().filter_map(|found| found.opened.as_ref().ok()?.stopped_at()).max();
+        let (backlogs, tails) = (view.usage(Part::Backlog), Arc::new(Tails::new(view.usage(Part::FetchSessions))));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
         let flushes = Arc::<Timer>::default();
         let trash_readers = directories.iter().map(|_| Readers::new()).collect();
         let directories = directories.into_iter().enumerate().map(|(place, found)| {
             let opened = found.opened.as_ref().ok().filter(|_| found.keeps_partitions);
             let trash = opened.map(|opened| Arc::new(Trash::new(opened, view.usage(Part::Partitions))));
-            let directory = Directory::new(place, found, &backlogs, Arc::clone(&producers), Arc::clone(&tails));
+            let directory = Directory::new(place, found, backlogs, Arc::clone(&producers), Arc::clone(&tails));
             Arc::new(Directory { flush_timer: Some((Arc::clone(&flushes), disks.clone())), trash, ..directory })
         });
         let throttles = Throttles::default();
         throttles.configure(&view.config());
-        let moves = Moves::new(&view.config(), disks.runtime().now().instant);
         let replicas = Replicas {
             has_rack_consumers: AtomicBool::new(false),
             directories: directories.collect(),
             trash_readers,
             is_announcing: AtomicBool::new(false),
             decompressors: Shelves::new(disks.runtime().processors()),
+            moves: Moves::new(&view.config(), disks.runtime().now().instant),
+            downtime: stopped_at.unwrap_or(Timestamp(0))..disks.runtime().now().wall,
             files,
             volumes,
             disks,
@@ -182,12 +181,10 @@ impl Replicas {
             relocations: Relocations::new(),
             preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
             throttles,
-            moves,
             saved_loads: Lock::new(ranks::TABLE, BTreeMap::new()),
             tier: None,
             courier: None,
             wall_clock: Arc::default(),
-            downtime,
             cleaner: Lock::new(ranks::TABLE, Schedule::new()),
         };
         for place in replicas.opened_directories() {
