@@ -71,24 +71,29 @@ impl Console {
     }
 
     async fn recheck(self: Arc<Self>, session: Arc<Session>, grant: Arc<Grant>) {
-        let _turn = grant.checking.lock().await;
+        let turn = grant.checking.lock().await;
         if grant.checked.lock().elapsed() < RECHECK_AFTER || session.ended.is_requested() {
             return;
         }
-        let (checked, ()) =
-            tokio::join!(timeout(RECHECK_WAIT, Box::pin(grant.check())), Box::pin(self.recheck_at_provider(&session)));
-        let is_in_use = session.grant(grant.served.name()).is_some_and(|current| Arc::ptr_eq(&current, &grant));
-        if is_in_use && matches!(checked, Ok(Err(LoginFailure::Refused(_)))) {
-            self.end_refused(&session, &grant.served).await;
-        }
-        *grant.checked.lock() = Instant::now();
+        // A slow provider must delay neither this answer of the brokers nor their next check.
+        let at_brokers = async {
+            let checked = timeout(RECHECK_WAIT, Box::pin(grant.check())).await;
+            let is_in_use = session.grant(grant.served.name()).is_some_and(|current| Arc::ptr_eq(&current, &grant));
+            if is_in_use && matches!(checked, Ok(Err(LoginFailure::Refused(_)))) {
+                self.end_refused(&session, &grant.served).await;
+            }
+            *grant.checked.lock() = Instant::now();
+            drop(turn);
+        };
+        tokio::join!(at_brokers, Box::pin(self.recheck_at_provider(&session)));
     }
 
     /// Ends the session if the identity provider refuses to renew its access token. The brokers know nothing of the
     /// provider's users when the console acts with a delegation token or as itself.
     async fn recheck_at_provider(self: &Arc<Self>, session: &Arc<Session>) {
         let Login::Provider(tokens) = &session.login else { return };
-        let _turn = session.granting.lock().await;
+        // Checks must not queue up behind a slow provider.
+        let Ok(_turn) = session.granting.try_lock() else { return };
         let can_refresh = tokens.lock().0.refresh.is_some();
         // A provider that is down ends no session, and its client has logged the cause.
         drop(self.bearer(session, tokens, can_refresh).await);
