@@ -16,10 +16,14 @@ spec:
       app.kubernetes.io/name: ottla-console
   policyTypes: [Ingress]
   ingress:
-    # Probes and metrics, as on brokers. `kubectl port-forward` is not subject to this policy.
+    # The metrics. The kubelet's probes and `kubectl port-forward` are not subject to this policy.
     - ports:
         - port: 8081
           protocol: TCP
+      from:
+        - namespaceSelector:
+            matchExpressions:
+              - {key: kubernetes.io/metadata.name, operator: In, values: ["kafka"]}
 ---
 apiVersion: v1
 kind: ServiceAccount

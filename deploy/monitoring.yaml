@@ -1,4 +1,5 @@
 # PodMonitors and alerts for the Prometheus Operator. Rendered from charts/ottla by `cargo xtask chart`: change it there.
+# NetworkPolicies must admit your Prometheus: see docs/reference/network.md.
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -168,6 +169,14 @@ spec:
           summary: '{{ $labels.namespace }}/{{ $labels.pod }} has dropped records with
             acks=0 for a topic that a migration holds.'
         expr: max by (namespace, strimzi_io_cluster, pod) (increase(ottla_held_batches_dropped_total[30m]))
+          > 0
+        labels:
+          severity: critical
+      - alert: OttlaJournalDamaged
+        annotations:
+          summary: '{{ $labels.namespace }}/{{ $labels.pod }} has found a damaged journal,
+            and may have lost acknowledged records.'
+        expr: max by (namespace, strimzi_io_cluster, pod) (ottla_log_damaged_journals)
           > 0
         labels:
           severity: critical

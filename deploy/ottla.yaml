@@ -7,6 +7,30 @@ metadata:
   labels:
     pod-security.kubernetes.io/enforce: restricted
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: ottla-cluster-operator
+  namespace: kafka
+  labels:
+    app: ottla
+    component: cluster-operator
+    app.kubernetes.io/name: ottla-operator
+    app.kubernetes.io/component: cluster-operator
+    app.kubernetes.io/version: "1.1.0"
+spec:
+  podSelector:
+    matchLabels:
+      name: ottla-cluster-operator
+      strimzi.io/kind: cluster-operator
+  policyTypes: [Ingress]
+  # The metrics name the resources of all namespaces. The rule has no ports, so that it also covers those of sidecars.
+  ingress:
+    - from:
+        - namespaceSelector:
+            matchExpressions:
+              - {key: kubernetes.io/metadata.name, operator: In, values: ["kafka"]}
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:

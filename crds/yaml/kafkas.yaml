@@ -1293,7 +1293,7 @@ spec:
                         description: 'no effect: calls to the service are always counted'
                         type: boolean
                       expireAfterMs:
-                        description: 'opa: how long a decision is cached; an hour by default'
+                        description: 'opa: how long a decision is cached; 20 seconds by default'
                         type: integer
                       grantsAlwaysLatest:
                         description: 'keycloak: fetches grants for each new session'
@@ -1307,7 +1307,7 @@ spec:
                         minimum: 1
                         type: integer
                       grantsRefreshPeriodSeconds:
-                        description: 'keycloak: time between refreshes of grants; 60 by default'
+                        description: 'keycloak: time between refreshes of grants; 20 by default'
                         minimum: 0
                         type: integer
                       grantsRefreshPoolSize:

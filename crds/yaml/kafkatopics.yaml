@@ -58,7 +58,7 @@ spec:
             description: the desired state of the topic
             properties:
               config:
-                description: configuration of the topic, by Kafka's own keys; other settings are reset to their defaults
+                description: configuration of the topic, by Kafka's own keys; other settings are reset to their defaults, unless the topic would then keep less
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               partitions:
@@ -79,6 +79,11 @@ spec:
               observedGeneration: -1
             description: the observed state of the topic
             properties:
+              appliedRetention:
+                description: the settings of retention, compaction and tiering that this resource has given the topic, and that are reset if it omits them
+                items:
+                  type: string
+                type: array
               conditions:
                 description: the state and any warnings, as in Kubernetes
                 items:
@@ -179,6 +184,10 @@ spec:
             default:
               observedGeneration: -1
             properties:
+              appliedRetention:
+                items:
+                  type: string
+                type: array
               conditions:
                 items:
                   properties:
@@ -270,6 +279,10 @@ spec:
             default:
               observedGeneration: -1
             properties:
+              appliedRetention:
+                items:
+                  type: string
+                type: array
               conditions:
                 items:
                   properties:
@@ -361,6 +374,10 @@ spec:
             default:
               observedGeneration: -1
             properties:
+              appliedRetention:
+                items:
+                  type: string
+                type: array
               conditions:
                 items:
                   properties:

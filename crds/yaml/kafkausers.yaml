@@ -226,6 +226,11 @@ spec:
               observedGeneration: -1
             description: the observed state of the user
             properties:
+              appliedDenials:
+                description: the denials that this resource has given the user, and that are deleted if it omits them
+                items:
+                  type: string
+                type: array
               conditions:
                 description: the state and any warnings, as in Kubernetes
                 items:
@@ -432,6 +437,10 @@ spec:
             default:
               observedGeneration: -1
             properties:
+              appliedDenials:
+                items:
+                  type: string
+                type: array
               conditions:
                 items:
                   properties:
@@ -634,6 +643,10 @@ spec:
             default:
               observedGeneration: -1
             properties:
+              appliedDenials:
+                items:
+                  type: string
+                type: array
               conditions:
                 items:
                   properties:
@@ -836,6 +849,10 @@ spec:
             default:
               observedGeneration: -1
             properties:
+              appliedDenials:
+                items:
+                  type: string
+                type: array
               conditions:
                 items:
                   properties:

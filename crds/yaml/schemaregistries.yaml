@@ -262,17 +262,18 @@ spec:
                 description: the HTTP API
                 properties:
                   authentication:
-                    description: makes callers log in; their ACLs on topics then apply to schemas
+                    description: how callers log in; their ACLs on topics then apply to schemas. By default they must log in if the Kafka's clients must
                     properties:
                       allowPlaintext:
                         description: accepts passwords and tokens without TLS
                         type: boolean
                       type:
-                        description: passwords, access tokens or client certificates, which the brokers check
+                        description: passwords, access tokens or client certificates, which the brokers check; none admits everybody
                         enum:
                         - basic
                         - bearer
                         - mtls
+                        - none
                         type: string
                     required:
                     - type
