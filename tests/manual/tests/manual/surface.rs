@@ -11,6 +11,7 @@ mod routes;
 mod schemas;
 
 use std::collections::BTreeSet;
+use std::iter::successors;
 use std::sync::LazyLock;
 
 use ottla_harness::pages;
@@ -25,7 +26,10 @@ fn is_documented(name: &str) -> bool {
         let pages = pages::files(&USER_DOCS).unwrap();
         let words =
             pages.iter().flat_map(|(_, text)| text.split(|c: char| !c.is_alphanumeric() && !"._-:".contains(c)));
-        words.map(|word| word.trim_end_matches(['.', ':']).to_owned()).collect()
+        let words = words.map(|word| word.trim_end_matches(['.', ':']));
+        // The sources read some keys without their prefix.
+        let endings = words.flat_map(|word| successors(Some(word), |word| Some(word.split_once('.')?.1)));
+        endings.map(str::to_owned).collect()
     });
     WORDS.contains(name)
 }

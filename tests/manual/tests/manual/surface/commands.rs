@@ -78,8 +78,9 @@ fn add_aliases(list: &mut List) {
     let aliases = Regex::new(r#"alias(?:es)? = (\[[^\]]*|"[^"]*")"#).unwrap();
     for (file, text) in sources::shipped(&["cli/src", "*/program/src/*.rs"]) {
         for found in aliases.captures_iter(&text) {
-            for alias in literals(&found[1]).filter(|alias| is_documented(&format!("--{alias}"))) {
-                list.fact(&owner(&file), format!("alias --{alias}"));
+            let is_shown = |alias: &&str| is_documented(alias) || is_documented(&format!("--{alias}"));
+            for alias in literals(&found[1]).filter(is_shown) {
+                list.fact(&owner(&file), format!("alias {alias}"));
             }
         }
     }
