@@ -39,7 +39,7 @@ impl WorkerProperties {
         for (key, value) in file.iter().filter(|(key, _)| !is_declaration(key) && !CONVERTERS.contains(key)) {
             match unsupported(key, value) {
                 Some(why @ (UNKNOWN | JAVA_ONLY | FOREIGN_HANDLER)) => {
-                    tracing::warn!("{key}: {why}, so it has no effect")
+                    tracing::warn!("{key}: {why}, so it has no effect");
                 }
                 Some(why) => bail!("{key}: {why}; remove the setting, or run Apache's worker"),
                 None => {}
