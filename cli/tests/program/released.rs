@@ -70,7 +70,7 @@ fn format_4_opens_with_its_transactions_and_groups() {
 #[test]
 fn records_that_only_a_journal_of_format_4_has_are_replayed() {
     let mut shell = extract("format-4");
-    shell.run("test ! -s data/synced-0/00000000000000000000.log");
+    assert_eq!(shell.run("ottla dump-log --records data/synced-0/*.log | grep --count ^offset"), "50\n");
     let _broker = start(&mut shell, &[]);
     shell.run("echo 201 | ottla produce synced");
     shell.run("cmp <(seq 201) <(ottla consume synced --end)");

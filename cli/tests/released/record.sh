@@ -68,12 +68,16 @@ await ottla topics restore deleted --dry-run
 await bash -c 'ottla audit --topic deleted | grep Deleted'
 # These records come last, because a checkpoint would sync their segment.
 ottla topics create synced --partitions 1 --config retention.ms=-1 --config flush.messages=1
-for first in 1 51 101 151; do seq $first $((first + 49)) | ottla produce synced; done
+# The first write of a log syncs its segment, and the later ones only the journal.
+segment=data/synced-0/00000000000000000000.log
+seq 50 | ottla produce synced
+synced_bytes=$(stat --format %s $segment)
+for first in 51 101 151; do seq $first $((first + 49)) | ottla produce synced; done
 
 trap - EXIT
 kill -KILL $process
 wait $process || true
 # A power loss would leave only the journal's copy.
-test "$(grep --count 'synced 0 [1-9]' data/recovery-point-offset-checkpoint)" = 0
-truncate --size 0 data/synced-0/00000000000000000000.log
+test "$(grep --count 'synced 0 [12][05]0' data/recovery-point-offset-checkpoint)" = 0
+truncate --size "$synced_bytes" $segment
 tar --create --sparse --gzip --numeric-owner --owner 0 --group 0 --file "$archive" data
