@@ -228,7 +228,6 @@ async fn a_backup_has_the_output_behind_an_open_transaction() {
     let impatient = format!("{BACKUP} --transaction-wait 0s --keep 0s");
     old.run(&impatient);
     let second = outcome(&old, &impatient);
-    // An older release would prune a tail from `chunks`, because it ignores that field of the manifest.
     old.run("grep -rq output store/backups/*/tails && ! grep -rq output store/backups/*/chunks");
     let between = old.run("date -u +%FT%T.%3NZ && sleep 0.01");
     undecided.abort().await.unwrap();
@@ -257,7 +256,8 @@ async fn a_restore_undoes_a_deletion_behind_an_open_transaction() {
     let mut aborted = open_transaction(&old, "aborted").await;
     old.run("seq 2 | ottla produce ledger --partition 0");
     let mut committed = open_transaction(&old, "committed").await;
-    old.run("echo 3 | ottla produce ledger --partition 0 && ottla consume ledger --group audit -n 7");
+    old.run("echo 3 | ottla produce ledger --partition 0");
+    old.run("ottla consume ledger --group audit --isolation-level read_uncommitted -n 7");
     old.run(&format!("{BACKUP} --transaction-wait 0s"));
     aborted.abort().await.unwrap();
     committed.commit().await.unwrap();
