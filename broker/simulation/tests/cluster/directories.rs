@@ -1,5 +1,8 @@
 //! A log directory fails in a replicated cluster, and other brokers take over its partitions.
 
+use std::path::Path;
+
+use ottla_commit_log::Files;
 use ottla_metadata::Image;
 use ottla_metadata::image::Partition;
 use ottla_simulation::cluster::records::{Ledger, PARTITIONS};
@@ -129,7 +132,7 @@ fn a_replica_that_is_dropped_from_a_failed_directory_and_added_again_goes_to_a_w
 
 #[test]
 fn a_broker_with_two_unreported_copies_takes_the_newer_one_and_is_not_elected() {
-    let (mut cluster, mut ledger) = started_apart(13);
+    let (mut cluster, mut ledger) = started_apart(14);
     let doubled = (0..PARTITIONS).find(|index| directory(&cluster, 0, *index, 5) == Some(0)).unwrap();
     let has = |cluster: &Cluster, in_sync: usize| partition(&cluster.image(0).unwrap(), doubled).isr.len() == in_sync;
     // The deletion of the first copy hangs, and the controller never learns the directory of the second.
@@ -145,6 +148,8 @@ fn a_broker_with_two_unreported_copies_takes_the_newer_one_and_is_not_elected() 
         cluster.end(place, Death::Kill);
         assert!(cluster.until(30_000, |cluster| has(cluster, in_sync)).unwrap());
     }
+    let folders = DIRECTORIES.map(|directory| Path::new(directory).join(format!("flights-{doubled}")));
+    assert!(folders.iter().all(|folder| cluster.disk(5).facts(folder).unwrap().is_some()), "this seed leaves one copy");
     // The broker sets the older copy aside, and is killed before it has registered.
     cluster.hold(ApiKey::BrokerRegistration, 600_000);
     cluster.start(5);
@@ -156,6 +161,8 @@ fn a_broker_with_two_unreported_copies_takes_the_newer_one_and_is_not_elected() 
     assert_eq!(partition(&cluster.image(0).unwrap(), doubled).leader, None);
     cluster.start_all();
     assert!(cluster.until(60_000, |cluster| has(cluster, 3)).unwrap());
+    // The new leader raises its high watermark only with its followers' next fetches.
+    cluster.pass(1000).unwrap();
     assert!(ledger.audit(&mut cluster, 3).unwrap());
 }
 
