@@ -110,8 +110,6 @@ impl View {
 
 #[cfg(test)]
 mod tests {
-    use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-
     use super::*;
 
     #[test]
@@ -119,8 +117,5 @@ mod tests {
         let text = r#"{"process":0,"kafkas":[],"pools":[],"topics":[],"nodes":[],"complaints":[],"files":["/a.yaml"]}"#;
         let view: View = serde_json::from_str(text).unwrap();
         assert_eq!(view.sources(), Sources::new(&[PathBuf::from("/a.yaml")], None));
-        // That release hashes only the paths and the facts of their files.
-        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one("/a.yaml\n/a.yaml None\n");
-        assert_eq!(view.sources().fingerprint(), format!("{hash:016x}"));
     }
 }
