@@ -37,7 +37,7 @@ pub struct OpaConfig {
     pub cache_max: u32,
     /// How long a decision is cached.
     pub cache_expiry: Duration,
-    /// Whether a decision that is in use outlasts its expiry while the server is unavailable. False if the expiry is configured.
+    /// Whether a decision outlasts its expiry while the server is unavailable. False if the expiry is configured.
     pub outlasts_outage: bool,
 }
 
