@@ -7,14 +7,15 @@
 //! are no timers here: the caller asks [`Sessions`] for the next deadline.
 //!
 //! Reading order: [`image`] (the cluster at one offset), [`replay`], [`delta`] (what changed), [`decide`] (one decision
-//! per file), [`sessions`] (state outside the log), [`versions`] and [`log`] (encoding), [`snapshot`], [`bootstrap`],
-//! `author` and [`audit`] (the audit trail).
+//! per file), [`sessions`] (state outside the log), [`held`] (the logs in a registration), [`versions`] and [`log`] (encoding),
+//! [`snapshot`], [`bootstrap`], `author` and [`audit`] (the audit trail).
 
 pub mod audit;
 mod author;
 pub mod bootstrap;
 pub mod decide;
 pub mod delta;
+pub mod held;
 pub mod image;
 pub mod log;
 mod removal;

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::{BrokerEpoch, Instant, NodeId, Offset, PartitionIndex, Uuid};
-use ottla_wire::broker_registration_request::HeldTopic;
 use ottla_wire::register_broker_record::{BrokerEndpoint, BrokerFeature};
 use ottla_wire::register_controller_record::{ControllerEndpoint, ControllerFeature};
 use ottla_wire::{
@@ -15,6 +14,7 @@ use ottla_wire::{
 
 use super::leadership::{BrokerChange, LogChange, on_restart};
 use super::{Context, Outcome, Record, Refusal, outcome};
+use crate::held::{self, HeldLogs};
 use crate::image::features::{KRAFT_VERSION, METADATA_VERSION};
 use crate::image::{Broker, LevelRange, Topic, directory};
 use crate::sessions::Sessions;
@@ -80,20 +80,17 @@ fn register_broker(
                 true => BrokerChange::Leaves(id),
                 false => BrokerChange::StoppedUncleanly(id),
             };
-            let has_lost = lost_logs(context, request, existing.map(AsRef::as_ref));
-            let filled = listed(request, |topic| topic.with_records.iter().collect());
-            let damaged = listed(request, |topic| topic.partitions.iter().filter(|entry| *entry < 0).collect());
+            let held = held_logs(request);
+            let has_lost = lost_logs(context, request, &held, existing.map(AsRef::as_ref));
             records = on_restart(context, change, |topic, index, partition| {
                 if has_lost(topic, index, partition.directory_of(id)?) {
                     return Some(LogChange::Emptied(id));
                 }
-                let name = topic.name.as_str();
-                let has_records = || filled.get(name).is_some_and(|indexes| indexes.contains(&index.0));
-                if partition.can_be_restored(id) && has_records() {
+                let log = held.get(topic.name.as_str())?.get(&index)?;
+                if partition.can_be_restored(id) && log.has_records {
                     return Some(LogChange::Restored(id));
                 }
-                let is_damaged = damaged.get(name).is_some_and(|entries| entries.contains(&damage_entry(index)));
-                is_damaged.then_some(LogChange::Damaged(id))
+                log.is_damaged.then_some(LogChange::Damaged(id))
             });
             record.broker_epoch = end.0;
         }
@@ -103,10 +100,9 @@ fn register_broker(
     Ok((records, epoch))
 }
 
-/// Returns the entry that a broker lists beside a partition's index if the log's journal was damaged. It is negative, so a
-/// controller that does not know it still counts the log as held.
-pub fn damage_entry(index: PartitionIndex) -> i32 {
-    !index.0
+/// Returns the logs of each topic that a restarted broker lists.
+fn held_logs(request: &BrokerRegistrationRequest<'_>) -> BTreeMap<String, HeldLogs> {
+    request.held_topics.iter().flatten().map(|topic| (topic.name.to_string(), held::decode(&topic))).collect()
 }
 
 /// Returns a test for whether a restarted broker has lost its log of a partition, given the directory on record.
@@ -116,11 +112,10 @@ pub fn damage_entry(index: PartitionIndex) -> i32 {
 fn lost_logs(
     context: Context<'_>,
     request: &BrokerRegistrationRequest<'_>,
+    held: &BTreeMap<String, HeldLogs>,
     existing: Option<&Broker>,
 ) -> impl Fn(&Topic, PartitionIndex, Uuid) -> bool {
-    let held: Option<BTreeMap<String, BTreeSet<i32>>> = request.held_topics.as_ref().map(|topics| {
-        topics.iter().map(|topic| (topic.name.into_owned(), topic.partitions.iter().collect())).collect()
-    });
+    let held = request.held_topics.is_some().then_some(held);
     let present: Vec<Uuid> = request.log_dirs.iter().collect();
     // A directory that was offline at the last start is not new.
     let is_used = |id: Uuid| {
@@ -129,19 +124,10 @@ fn lost_logs(
     };
     let is_new = |id: &Uuid| existing.is_none_or(|broker| !broker.directories.contains(id)) && !is_used(*id);
     let has_new = held.is_none() && present.iter().any(is_new);
-    move |topic, index, recorded| match &held {
-        Some(held) => held.get(topic.name.as_str()).is_none_or(|indexes| !indexes.contains(&index.0)),
+    move |topic, index, recorded| match held {
+        Some(held) => held.get(topic.name.as_str()).is_none_or(|logs| !logs.contains_key(&index)),
         None => has_new && !directory::is_reserved(recorded) && !present.contains(&recorded),
     }
-}
-
-/// Returns the selected entries of each topic that a restarted broker lists.
-fn listed(
-    request: &BrokerRegistrationRequest<'_>,
-    select: impl Fn(&HeldTopic<'_>) -> BTreeSet<i32>,
-) -> BTreeMap<String, BTreeSet<i32>> {
-    let topics = request.held_topics.iter().flatten();
-    topics.map(|topic| (topic.name.to_string(), select(&topic))).collect()
 }
 
 /// Returns the record of a fenced broker, without its epoch and its directories.

@@ -1,9 +1,10 @@
 //! The commands that brokers send: registrations, heartbeats, directory assignments and requests for producer ids.
 
 use ottla_metadata::decide::{assign_directories, fence, heartbeat, producer_ids, register, unregister};
+use ottla_metadata::held::{self, HeldLog};
 use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Uuid};
 use ottla_wire::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
-use ottla_wire::broker_registration_request::{Feature, HeldTopic, Listener};
+use ottla_wire::broker_registration_request::{Feature, Listener};
 use ottla_wire::{AssignReplicasToDirsRequest, BrokerHeartbeatRequest, BrokerRegistrationRequest, ErrorCode};
 
 use super::{Command, Controller, id};
@@ -57,11 +58,8 @@ impl Controller {
             previous_broker_epoch: command.number("previous", -1),
             // `holds=t` lists partition 0 of that topic, which has records unless the command says `empty`.
             held_topics: command.option("holds").map(|name| {
-                let with_records = if command.has("empty") { vec![] } else { vec![0] }.into();
-                let damage =
-                    command.has("damaged").then(|| register::damage_entry(ottla_vocabulary::PartitionIndex(0)));
-                let partitions = [0].into_iter().chain(damage).collect();
-                vec![HeldTopic { name: name.to_owned().into(), partitions, with_records }].into()
+                let log = HeldLog { has_records: !command.has("empty"), is_damaged: command.has("damaged") };
+                vec![held::encode(name, &[(ottla_vocabulary::PartitionIndex(0), log)].into())].into()
             }),
         };
         let (end, now) = (self.harness.end(), self.now);

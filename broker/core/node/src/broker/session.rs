@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ottla_controller::{Controller, OWN_TIMEOUT};
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
-use ottla_metadata::decide::register::damage_entry;
+use ottla_metadata::held::{self, HeldLog};
 use ottla_metadata::image::{Image, directory};
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_replicas::Replicas;
@@ -274,18 +274,14 @@ impl Broker {
     }
 }
 
-fn held_topics(held: BTreeSet<TopicPartition>, replicas: &Replicas) -> Vec<HeldTopic<'static>> {
+fn held_topics(found: BTreeSet<TopicPartition>, replicas: &Replicas) -> Vec<HeldTopic<'static>> {
     let (with_records, damaged) = (replicas.with_records(), replicas.damaged());
-    let entries = |one: &TopicPartition| {
-        std::iter::once(one.partition.0).chain(damaged.contains(one).then(|| damage_entry(one.partition)))
+    let log = |one: &TopicPartition| {
+        (one.partition, HeldLog { has_records: with_records.contains(one), is_damaged: damaged.contains(one) })
     };
-    let held: Vec<TopicPartition> = held.into_iter().collect();
-    let topics = held.chunk_by(|one, next| one.topic == next.topic).map(|same| HeldTopic {
-        name: same[0].topic.as_str().to_owned().into(),
-        partitions: same.iter().flat_map(entries).collect(),
-        with_records: same.iter().filter(|one| with_records.contains(*one)).map(|one| one.partition.0).collect(),
-    });
-    topics.collect()
+    let found = Vec::from_iter(found);
+    let topics = found.chunk_by(|one, next| one.topic == next.topic);
+    topics.map(|same| held::encode(same[0].topic.as_str(), &same.iter().map(log).collect())).collect()
 }
 
 fn read_heartbeat(answer: &PeerAnswer) -> Result<Result<HeartbeatReply, ErrorCode>, PeerError> {
