@@ -115,12 +115,12 @@ pub(crate) fn properties(names: Names<'_>, world: &World) -> Option<ottla_config
 
 /// Returns whether two values of [`names::WORKER_BROKERS`] are known to name the same cluster.
 pub(crate) fn is_same_cluster(one: &str, other: &str, namespace: &str) -> bool {
-    let ((one, first), (other, second)) = (split_fingerprint(one), split_fingerprint(other));
-    (one, first) == (other, second) || Address::new(one, namespace).is_same_cluster(&Address::new(other, namespace))
+    let address = |brokers| Address::new(without_fingerprint(brokers), namespace);
+    one == other || address(one).is_same_cluster(&address(other))
 }
 
-fn split_fingerprint(brokers: &str) -> (&str, Option<&str>) {
-    brokers.rsplit_once(BEFORE_FINGERPRINT).map_or((brokers, None), |(addresses, rest)| (addresses, Some(rest)))
+fn without_fingerprint(brokers: &str) -> &str {
+    brokers.rsplit_once(BEFORE_FINGERPRINT).map_or(brokers, |(addresses, _)| addresses)
 }
 
 /// Returns the storage of the pods, and of those that Kubernetes may create at any time.
@@ -137,7 +137,7 @@ fn storage(names: Names<'_>, world: &World) -> Vec<Storage> {
             continue;
         };
         topics.reverse();
-        let storage = Storage { bootstrap_servers: split_fingerprint(brokers).0.to_owned(), group_id, topics };
+        let storage = Storage { bootstrap_servers: without_fingerprint(brokers).to_owned(), group_id, topics };
         if !all.contains(&storage) {
             all.push(storage);
         }

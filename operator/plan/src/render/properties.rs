@@ -73,12 +73,12 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     let providers = Providers::read(&cluster.config.iter().collect()).unwrap_or_default();
     let has_placeholder = |key: &str| cluster.config.get(key).is_some_and(|value| providers.is_used_in(value));
     let has_quotas = cluster.config.contains_key(shared_quotas::ENABLE);
-    let is_read = |key: &str| match reconfigure::is_without_restart(key) {
-        true if OWN_STARTUP_KEYS.contains(&key) => true,
-        // Only controllers apply these rules.
-        true if key.starts_with(ottla_config::topic_policy::PREFIX) => pool.is_controller,
-        true => has_quotas && shared_quotas::is_known(key),
-        false => true,
+    let is_read = |key: &str| {
+        !reconfigure::is_without_restart(key)
+            || OWN_STARTUP_KEYS.contains(&key)
+            // Only controllers apply these rules.
+            || (pool.is_controller && key.starts_with(ottla_config::topic_policy::PREFIX))
+            || (has_quotas && shared_quotas::is_known(key))
     };
     let unread = users.filter(|key| (!is_read(key) || cluster.release.wanted.ignores(key)) && !has_placeholder(key));
     unread.for_each(|key| drop(entries.remove(&key)));
