@@ -15,7 +15,7 @@ use crate::world::World;
 pub struct Access {
     /// A comma-separated list of `host:port`.
     pub address: String,
-    /// The TLS credentials, or `None` for plaintext.
+    /// The TLS credentials, or `None` for plaintext. A cluster's access has none while the operator's Secret is missing.
     pub credentials: Option<Arc<Credentials>>,
 }
 

@@ -217,7 +217,7 @@ impl Binding {
     fn check_password(&self, user: &KafkaUser, credentials: &Object) -> Result<(), Finding> {
         let is_allowed = match Meta::of(&credentials.body).annotation(names::PASSWORD_CONSENT) {
             Some(list) => self.is_in(list),
-            // Strimzi and earlier releases copied passwords without the annotation. A malformed source counts too.
+            // Strimzi copies passwords without the annotation. A malformed source counts too.
             None => {
                 user.spec.authentication_type() != Some(UserAuthenticationType::ScramSha512)
                     || user.spec.json()["authentication"]["password"].is_null()

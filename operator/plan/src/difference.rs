@@ -66,8 +66,7 @@ pub fn prune(objects: &[Object], is_ours: impl Fn(&Value) -> bool, world: &World
 /// Returns why a StatefulSet must be recreated: an immutable field lacks something, or contains something that is no
 /// longer wanted.
 ///
-/// Unwanted content looks like a default of the API server, so it is detected by a fingerprint. A StatefulSet without
-/// the fingerprint comes from an earlier release, which put more into these fields.
+/// Unwanted content looks like a default of the API server, so it is detected by a fingerprint.
 fn fixed_difference(object: &Object, observed: &Value) -> Option<String> {
     if object.key.kind != ObjectKind::StatefulSet {
         return None;

@@ -1,8 +1,8 @@
 //! Generates private keys in the background. A CA key has 4096 bits and takes one to three seconds of CPU time.
 //!
 //! A single thread generates all keys, so that the rest of the operator always has CPU time to renew its lease. A small
-//! reserve saves a new cluster from waiting. After an upgrade from an operator without certificates, all clusters need
-//! keys at once; only a few may then wait for them, so that other reconciliations continue.
+//! reserve saves a new cluster from waiting. If many clusters need keys at once, only a few may wait for them, so that
+//! other reconciliations continue.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};

@@ -43,8 +43,8 @@ impl StandIns {
         })
     }
 
-    /// Asks for bytes before the stand-in gives up, even if this broker's own timeout is longer. A stand-in of an
-    /// earlier release names no time.
+    /// Asks for bytes before the stand-in gives up, even if this broker's own timeout is longer. A delivery that is
+    /// repeated with its bytes names no time.
     async fn download_within(&self, wait_ms: i32, produces: Vec<Produce>) -> Result<Vec<Produce>, Refusal> {
         let download = self.download(produces);
         let Ok(wait_ms @ 1..) = u64::try_from(wait_ms) else { return download.await };

@@ -73,8 +73,7 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, restore: Restore, world: 
                 annotations.insert(detached::POOL_ORDINALS.to_owned(), detached::text(members));
             }
             if present.label(names::INSTANCE).is_some() {
-                // Strimzi and earlier releases set this label. Apply cannot remove another manager's label, but it can
-                // blank it.
+                // Strimzi sets this label. Apply cannot remove another manager's label, but it can blank it.
                 labels.insert(names::INSTANCE.to_owned(), String::new());
             }
             let mut metadata = metadata(name, labels, annotations);

@@ -18,8 +18,8 @@ pub(super) fn among_nodes(platform: &Platform, listener: &str, pod: &str) -> BTr
     prefixed(&names::listener_prefix(listener), entries)
 }
 
-/// Returns the principal of nodes whose certificates an earlier release issued without a node id. No other certificate
-/// can act as a node without an id, not even the operator's.
+/// Returns the principal of nodes whose certificates have no node id, such as Strimzi's. No other certificate can act as
+/// a node without an id, not even the operator's.
 pub(super) fn unbound_nodes(cluster: &str) -> String {
     format!("User:CN={},O={}", names::component(cluster), ottla_pki::ORGANIZATION)
 }

@@ -142,7 +142,6 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings
         for node in &pool.nodes {
             let pod = inquiry.world.pod(&node.pod);
             let Some(pod) = pod.filter(|pod| pod.is_up()) else { continue };
-            // A pod from an earlier release is restarted once anyway.
             let Some(present) = in_force(pod) else { continue };
             let wanted = of_node(cluster, &of_cluster, pool, node, pod);
             let is_checked = remembered.is_empty() || annotated(pod, names::CONFIGURED).is_some();
@@ -181,7 +180,7 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings
     (changes.restarts, changes.steps)
 }
 
-/// Returns whether a pod's broker was told to take no new replicas. A pod from an earlier release records no settings.
+/// Returns whether a pod's broker was told to take no new replicas, or `None` if the pod records no settings.
 pub(crate) fn is_cordoned(pod: Pod<'_>) -> Option<bool> {
     Some(in_force(pod)?.get(CORDONED).is_some_and(|directories| directories == ALL_DIRECTORIES))
 }

@@ -122,9 +122,8 @@ fn claims_carry_the_users_labels_though_their_templates_do_not() {
     assert_eq!(metadata["annotations"]["e"], Value::Null);
 }
 
-/// Earlier releases put users' labels into claim templates, and wrote no fingerprint.
 #[test]
-fn a_stateful_set_of_an_earlier_operator_is_replaced_once_and_its_pod_stays() {
+fn a_stateful_set_with_unwanted_content_in_a_claim_template_is_replaced_once_and_its_pod_stays() {
     let (mut namespace, kafka) = built(&labelled(&smallest(), &[("team", "a")]));
     let uid = |namespace: &Namespace| {
         let pod = namespace.world.named(ObjectKind::Pod, "my-cluster-kafka-0").unwrap();

@@ -24,10 +24,7 @@ impl Partition {
             Some(Err(error)) => {
                 // Opening is retried every second, but logged only once.
                 if self.status().phase != Phase::Refused {
-                    tracing::error!(
-                        partition = %self.name,
-                        "open the partition's log: {error}"
-                    );
+                    tracing::error!(partition = %self.name, "open the partition's log: {error}");
                 }
                 self.directory().health.on_refusal(&error);
                 self.enter(Phase::Refused);
