@@ -14,7 +14,7 @@
 //! | subject | rules |
 //! |---|---|
 //! | nodes that join or leave | `founding`, `removal`, `orphans`, `detached`, `internal_topics`, `copies` |
-//! | volumes | `add_volume`, `remove_volume`, [`growth`], `resizing`, `new_disks` |
+//! | volumes | `add_volume`, `remove_volume`, [`growth`], `resizing`, `new_disks`, `retention` |
 //! | healing and rebalances | `absences`, [`lost_disks`], `capacities` |
 //! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`client_zones`], [`console`] |
 //! | changes without a restart | `pods`, `reconfigure`, `resources`, [`relabel`], [`racks`], [`logging`], [`metrics`] |
@@ -61,6 +61,7 @@ pub(crate) mod removal;
 pub(crate) mod remove_volume;
 pub(crate) mod resizing;
 pub mod resources;
+pub(crate) mod retention;
 pub mod roll;
 pub(crate) mod services;
 pub mod settling;

@@ -14,7 +14,7 @@ use crate::rules::upgrade::{self, Upgrading};
 use crate::rules::{
     Pass, Steps, absences, addresses, backup, capacities, checks, client_zones, console, controllers, default_quotas,
     detached, founding, growth, guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning,
-    removal, remove_volume, roll, services,
+    removal, remove_volume, retention, roll, services,
 };
 use crate::upkeep::Upkeep;
 use crate::{access, platform, render, status};
@@ -102,6 +102,7 @@ pub(crate) fn assemble(
     listeners: Listeners,
     findings: &mut Findings,
 ) -> (Cluster, Certificates, OperatorLevels, Steps) {
+    let (spec, nodes, inherited_retention) = retention::decide(pass, spec, nodes, findings);
     let record = record::render(pass.kafka, pass.pools, &spec, &nodes);
     let (listeners, certificates, issuing) =
         certificates::decide(pass, &spec, &nodes, listeners, Some(&record), findings);
@@ -109,7 +110,7 @@ pub(crate) fn assemble(
     let (config, log_levels) = logging::decide(pass, &spec, findings);
     let (config, metrics_rules) = metrics::decide(pass, &spec, config, findings);
     let (address_zones, mapping) = client_zones::decide(pass, &spec, findings);
-    let cluster = Cluster { spec, nodes, listeners, config, metrics_rules, address_zones };
+    let cluster = Cluster { spec, nodes, listeners, config, metrics_rules, address_zones, inherited_retention };
     (cluster, certificates, log_levels, Steps::from_iter([issuing, mapping]))
 }
 

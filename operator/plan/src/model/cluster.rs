@@ -20,6 +20,8 @@ pub(crate) struct Cluster {
     pub(crate) metrics_rules: Option<String>,
     /// The zones of the machines' addresses, if a listener looks clients up in them.
     pub(crate) address_zones: Option<String>,
+    /// The settings of an earlier Kafka on the same claims, without which topics could keep less.
+    pub(crate) inherited_retention: BTreeMap<String, String>,
 }
 
 /// The nodes that belong to a cluster now, including those that are leaving.

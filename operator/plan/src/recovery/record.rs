@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::model::{Nodes, Pool, Spec, Storage};
 use crate::render;
-use crate::rules::{detached, founding};
+use crate::rules::{detached, founding, retention};
 
 /// The entry of the Secret.
 pub(crate) const ENTRY: &str = "recovery.json";
@@ -88,7 +88,7 @@ pub(crate) fn render(kafka: &Kafka, resources: &[&KafkaNodePool], spec: &Spec, n
         manifest.spec.json_mut()["replicas"] = json!(pool.nodes.len());
         manifest.spec.json_mut()["storage"] = storage(&pool.storage);
         let mut claims = render::claim_templates(spec, pool);
-        let kept = [crate::adoption::FROM_STRIMZI, detached::POOL_ORDINALS];
+        let kept = [crate::adoption::FROM_STRIMZI, detached::POOL_ORDINALS, retention::RECORD];
         for (key, value) in kept.into_iter().filter_map(|key| pool.templates.claim.annotations.get_key_value(key)) {
             for claim in &mut claims {
                 claim.metadata.annotations.get_or_insert_default().insert(key.clone(), value.clone());

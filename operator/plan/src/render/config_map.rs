@@ -13,7 +13,7 @@ use super::{Records, mark, metadata, pod, properties};
 use crate::model::{Cluster, Metadata, Node, Pool};
 use crate::rules::removal::broker_role;
 use crate::rules::upgrade::origin::Origin;
-use crate::rules::{add_volume, client_zones, growth, reconfigure};
+use crate::rules::{add_volume, client_zones, growth, reconfigure, retention};
 use crate::validate::{METADATA_VERSION, scale_down, trash};
 use crate::world::World;
 
@@ -53,7 +53,10 @@ pub(super) fn render(cluster: &Cluster, pool: &Pool, origin: &Origin, records: &
     annotations.extend(records.grown.get(&pool.name).map(|sizes| (growth::GROWN.to_owned(), sizes.clone())));
     let trash_record = pool.templates.claim.annotations.get(trash::RECORD);
     annotations.extend(trash_record.map(|value| (trash::RECORD.to_owned(), value.clone())));
-    let keys_set = reconfigure::keys_set(cluster, pool, world);
+    if !cluster.inherited_retention.is_empty() {
+        annotations.insert(retention::INHERITED.to_owned(), reconfigure::text(&cluster.inherited_retention));
+    }
+    let keys_set = retention::keys_to_check(cluster, pool, world);
     if !keys_set.is_empty() {
         annotations.insert(names::SET_AT_RUN_TIME.to_owned(), json!(keys_set).to_string());
     }

@@ -56,7 +56,15 @@ pub(crate) fn decide(pass: &Pass<'_>, findings: &mut Findings) -> Option<Renewal
     findings.warnings.extend(found.warnings);
     certificates.secrets.iter_mut().for_each(parts::mark);
     let config = spec.draft.config.clone();
-    let cluster = Cluster { config, metrics_rules: None, address_zones: None, spec, nodes, listeners };
+    let cluster = Cluster {
+        config,
+        metrics_rules: None,
+        address_zones: None,
+        inherited_retention: [].into(),
+        spec,
+        nodes,
+        listeners,
+    };
     Some(Renewal { cluster, certificates, again_at: issuing.again_at })
 }
 

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKind, names};
-use ottla_plan::Action;
 use ottla_plan::recovery::{self, Contents, Recovery};
+use ottla_plan::{Action, Plan};
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
 use crate::support::strimzi::{Strimzi, VOTERS};
-use crate::support::{Namespace, Resources, again, built, built_of, pool, smallest, state, with};
+use crate::support::{Namespace, Resources, again, built, built_of, messages, pool, smallest, state, with};
 
 /// Returns the contents of all volumes. The nodes of the `stale` pool have not received a record for a while.
 fn volumes(namespace: &Namespace, stale: &str) -> BTreeMap<String, Contents> {
@@ -204,15 +204,66 @@ fn a_pool_returns_with_its_gap() {
     check(&cluster.namespace, &volumes(&cluster.namespace, ""));
 }
 
+/// Leaves only the claims.
+fn delete_kafka(namespace: &mut Namespace) {
+    let others = namespace.world.iter().map(|(key, _)| key.clone());
+    for key in Vec::from_iter(others.filter(|key| key.kind != ObjectKind::PersistentVolumeClaim)) {
+        namespace.world.remove(&key);
+    }
+}
+
 #[test]
 fn a_recreated_kafka_loses_the_settings_of_its_old_spec_and_keeps_an_administrators() {
     let (mut namespace, kafka) = built(&smallest());
     namespace.converge(&mut with(&kafka, "/kafka/config", json!({"log.retention.ms": 5000})), &mut []);
     namespace.dynamic.insert((None, "log.retention.bytes".to_owned()), "7".to_owned());
-    let others = namespace.world.iter().map(|(key, _)| key.clone());
-    for key in Vec::from_iter(others.filter(|key| key.kind != ObjectKind::PersistentVolumeClaim)) {
-        namespace.world.remove(&key);
-    }
+    delete_kafka(&mut namespace);
     namespace.converge(&mut again(&kafka), &mut []);
     assert_eq!(Vec::from_iter(namespace.dynamic.keys()), [&(None, "log.retention.bytes".to_owned())]);
+}
+
+#[test]
+fn a_recreated_kafka_starts_with_the_retention_that_it_omits_unless_the_default_keeps_more() {
+    let configured = |kafka: &Kafka, config: &Value| with(kafka, "/kafka/config", config.clone());
+    for (key, old, new, is_kept) in [
+        ("log.retention.ms", "-1", json!({}), true),
+        ("log.retention.hours", "169", json!({}), true),
+        ("log.retention.hours", "167", json!({}), false),
+        ("log.retention.ms", "-1", json!({"log.retention.hours": 1}), false),
+        ("log.cleanup.policy", "compact", json!({}), true),
+        ("ottla.trash.retention.ms", "999999999", json!({}), true),
+        ("offsets.retention.minutes", "99999", json!({}), true),
+        ("num.partitions", "3", json!({}), false),
+    ] {
+        let (mut namespace, kafka) = built(&configured(&smallest(), &json!({key: old})));
+        let line = format!("{key}={old}");
+        let has_line = |plan: &Plan| {
+            plan.objects
+                .iter()
+                .any(|one| one.key.kind == ObjectKind::ConfigMap && one.body["data"].to_string().contains(&line))
+        };
+        delete_kafka(&mut namespace);
+        let mut kafka = configured(&again(&kafka), &new);
+        assert!(namespace.converge(&mut kafka, &mut []).iter().all(|plan| has_line(plan) == is_kept), "{line}");
+        assert_eq!(messages(kafka.status.json()).concat().contains(&line), is_kept, "{line}");
+
+        // Once this resource has set the key, it can remove it, also for its successor.
+        for config in [json!({key: old}), new] {
+            kafka = configured(&kafka, &config);
+            namespace.converge(&mut kafka, &mut []);
+        }
+        delete_kafka(&mut namespace);
+        assert!(!has_line(&namespace.plan(&again(&kafka), &[])), "{line}");
+    }
+}
+
+#[test]
+fn claims_without_a_record_of_the_retention_keep_its_dynamic_value() {
+    let (mut namespace, kafka) = built(&smallest());
+    namespace.converge(&mut with(&kafka, "/kafka/config", json!({"log.retention.ms": -1})), &mut []);
+    delete_kafka(&mut namespace);
+    let key = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-kafka-0");
+    namespace.act(&Action::Annotate { key, annotation: "ottla.io/retention", value: None });
+    namespace.converge(&mut again(&kafka), &mut []);
+    assert_eq!(namespace.dynamic[&(None, "log.retention.ms".to_owned())], "-1");
 }

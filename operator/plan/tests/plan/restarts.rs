@@ -111,6 +111,24 @@ fn a_setting_that_is_removed_together_with_the_last_pool_of_brokers_is_unset() {
     assert_eq!(namespace.dynamic.get(&key), None);
 }
 
+#[test]
+fn a_retention_that_an_administrator_sets_after_its_removal_from_the_spec_outlives_restarts_and_pools() {
+    let mut pools = [pool("a", 1, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    for config in [json!({"log.retention.ms": 5000}), json!({})] {
+        kafka = with(&kafka, "/kafka/config", config);
+        namespace.converge(&mut kafka, &mut pools);
+    }
+    let key = (None, "log.retention.ms".to_owned());
+    assert_eq!(namespace.dynamic.insert(key.clone(), "-1".to_owned()), None);
+    kafka = with(&kafka, "/kafka/config", json!({"num.partitions": 3}));
+    assert_ne!(restarts(&namespace.converge(&mut kafka, &mut pools)), 0);
+    assert!(namespace.dynamic.contains_key(&key));
+    pools[0] = pool("b", 1, &json!(["broker"]));
+    namespace.converge(&mut kafka, &mut pools);
+    assert!(namespace.dynamic.contains_key(&key));
+}
+
 /// With ephemeral storage a restart of the only broker would delete every record.
 #[test]
 fn labels_and_annotations_are_changed_on_running_pods() {

@@ -68,7 +68,7 @@ pub fn shown(world: &World) -> String {
         // Keys are random, and so are certificates.
         body = Object { key: key.clone(), body }.shown();
         // These annotations record earlier steps and contain uids, so they may differ between two worlds in the same state.
-        let asked = ["ottla.io/set-at-run-time", "ottla.io/configured"];
+        let asked = ["ottla.io/set-at-run-time", "ottla.io/configured", "ottla.io/retention"];
         for derived in ["ottla.io/applied", "ottla.io/template-origin", "ottla.io/founded-on"].into_iter().chain(asked)
         {
             drop(body["metadata"]["annotations"].as_object_mut().map(|all| all.remove(derived)));
