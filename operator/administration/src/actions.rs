@@ -25,7 +25,9 @@ pub async fn execute(action: &Action) -> Option<Result<(), ClientError>> {
             let topic = NewTopic { name: (*name).to_owned(), partitions, replication_factor, config: config.clone() };
             create_topic(access, &topic).await
         }
-        Action::RemoveTopicKey { access, key, topics, .. } => remove_topic_key(access, key, topics).await,
+        Action::ConfigureTopics { access, key, value, topics, .. } => {
+            configure_topics(access, key, *value, topics).await
+        }
         Action::Relocate { access, partitions, .. } => relocate(access, partitions).await,
         Action::RemoveVoter { access, node, directory, .. } => remove_voter(access, *node, *directory).await,
         Action::Unregister { access, node, stays_controller, .. } => unregister(access, *node, *stays_controller).await,
@@ -58,9 +60,15 @@ async fn configure(
     }
 }
 
-/// Removes a setting from topics. Ignores topics that have been deleted in the meantime.
-async fn remove_topic_key(access: &Access, key: &str, topics: &[String]) -> Result<(), ClientError> {
-    let change = BTreeMap::from([(key.to_owned(), ConfigChange::Delete)]);
+/// Sets or removes a setting of topics. Ignores topics that have been deleted in the meantime.
+async fn configure_topics(
+    access: &Access,
+    key: &str,
+    value: Option<&str>,
+    topics: &[String],
+) -> Result<(), ClientError> {
+    let change = value.map_or(ConfigChange::Delete, |value| ConfigChange::Set(value.to_owned()));
+    let change = BTreeMap::from([(key.to_owned(), change)]);
     let changes = Vec::from_iter(topics.iter().map(|topic| (topic.as_str(), &change)));
     let answers = connect_for_plan(access).await?.alter_topic_configs(&changes).await?;
     answers.into_values().filter_map(Result::err).find(|error| !error.is_unknown_topic()).map_or(Ok(()), Err)

@@ -7,7 +7,7 @@ use ottla_client::admin::brokers::BrokerSetting;
 use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{Broker, PartitionName, Voter};
 use ottla_client::admin::quotas::user_entity;
-use ottla_client::{Admin, ClientError, Partition, Topic};
+use ottla_client::{Admin, ClientError, ConfigSource, Partition, Topic};
 use ottla_config::features::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use ottla_plan::question::{
     Assignments, Members, ObservedBroker, ObservedDirectory, ObservedPartition, ObservedVoter, Setting,
@@ -36,6 +36,9 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
         Question::TieredTopics(access) => Answer::TieredTopics(tiered_topics(access).await.map_err(text)),
         Question::TopicValues(access, key) => Answer::TopicValues(topic_values(access, key).await.map_err(text)),
+        Question::OwnValues(access, key, topics) => {
+            Answer::TopicValues(own_values(access, key, topics).await.map_err(text))
+        }
         Question::Login { access, name, with_rules } => {
             Answer::Login(login(access, name, *with_rules).await.map_err(text))
         }
@@ -185,6 +188,21 @@ async fn topic_values(access: &Access, key: &str) -> Result<BTreeMap<String, Str
     let topics = admin.topics().await?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     admin.topic_values(&names, key).await
+}
+
+/// Returns the value of a key for each of `topics` that does not inherit it.
+async fn own_values(
+    access: &Access,
+    key: &str,
+    topics: &BTreeSet<String>,
+) -> Result<BTreeMap<String, String>, ClientError> {
+    let names = Vec::from_iter(topics.iter().map(String::as_str));
+    let mut values = BTreeMap::new();
+    for (topic, config) in connect_for_plan(access).await?.topic_configs(&names).await? {
+        let own = config?.remove(key).filter(|entry| entry.source == ConfigSource::Topic);
+        values.extend(own.and_then(|entry| entry.value).map(|value| (topic, value)));
+    }
+    Ok(values)
 }
 
 /// Returns a broker's effective values for `keys`.

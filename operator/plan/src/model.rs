@@ -371,6 +371,8 @@ pub struct TopicController {
     pub default_keys: Vec<String>,
     /// The configuration of a broker, once it has been read. Topics inherit from it.
     pub broker_config: Keys,
+    /// True if the operator chooses the `min.insync.replicas` of the cluster, and may raise it to 2.
+    pub has_derived_minimum: bool,
     /// The settings of existing topics that KafkaTopics may change, or `None` for all.
     pub alterable: Option<BTreeSet<String>>,
     /// The other namespaces that it serves.

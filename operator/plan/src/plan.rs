@@ -181,14 +181,16 @@ pub enum Action {
         /// The topic configuration.
         config: BTreeMap<String, String>,
     },
-    /// Remove a setting from topics.
-    RemoveTopicKey {
+    /// Change one setting of several topics.
+    ConfigureTopics {
         /// The pod of a node.
         pod: String,
         /// Where the brokers are reached.
         access: Access,
         /// The key of the setting.
         key: &'static str,
+        /// The value, or `None` to remove the setting.
+        value: Option<&'static str>,
         /// The topics.
         topics: Vec<String>,
     },
@@ -357,7 +359,7 @@ impl Action {
                 | Action::SetDefaultQuotas { .. }
                 | Action::ChangeUser { .. }
                 | Action::CreateTopic { .. }
-                | Action::RemoveTopicKey { .. }
+                | Action::ConfigureTopics { .. }
                 | Action::Replicate { .. }
         )
     }
@@ -389,7 +391,7 @@ impl Action {
             | Action::Relabel { pod, .. }
             | Action::Resize { pod, .. }
             | Action::CreateTopic { pod, .. }
-            | Action::RemoveTopicKey { pod, .. }
+            | Action::ConfigureTopics { pod, .. }
             | Action::Replicate { pod, .. }
             | Action::Relocate { pod, .. }
             | Action::RemoveVoter { pod, .. } => ObjectKind::Pod.named(pod),

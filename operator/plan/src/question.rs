@@ -55,6 +55,8 @@ pub enum Question {
     TieredTopics(Access),
     /// The topics that are described with a key.
     TopicValues(Access, &'static str),
+    /// Those of some topics that have a value of their own for a key. It is answered like [`Question::TopicValues`].
+    OwnValues(Access, &'static str, BTreeSet<String>),
     /// The state of one user.
     Login {
         /// Where the brokers are reached.
@@ -463,6 +465,7 @@ impl Question {
                 | Question::DefaultQuotas(_)
                 | Question::TieredTopics(_)
                 | Question::TopicValues(..)
+                | Question::OwnValues(..)
                 | Question::Login { .. }
                 | Question::Settings { .. }
         )
@@ -478,7 +481,7 @@ impl Question {
             Question::Members(_) | Question::Quorum(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
             Question::Directories(_) => Some(Answer::Directories(Err(SILENCE.to_owned()))),
             Question::TieredTopics(_) => Some(Answer::TieredTopics(Err(SILENCE.to_owned()))),
-            Question::TopicValues(..) => Some(Answer::TopicValues(Err(SILENCE.to_owned()))),
+            Question::TopicValues(..) | Question::OwnValues(..) => Some(Answer::TopicValues(Err(SILENCE.to_owned()))),
             Question::DefaultQuotas(_) => Some(Answer::DefaultQuotas(Err(SILENCE.to_owned()))),
             Question::Login { .. } => Some(Answer::Login(Err(SILENCE.to_owned()))),
             Question::Settings { .. } => Some(Answer::Settings(Err(SILENCE.to_owned()))),

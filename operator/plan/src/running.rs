@@ -44,7 +44,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     let (copies, replicating) = internal_topics::decide(pass, &spec, &nodes);
     let (may_have_default_quotas, limiting) = default_quotas::decide(pass, &spec, &nodes, findings);
     let (nodes, emptying, shrinking) = remove_volume::decide(pass, &spec, nodes, findings);
-    let spec = crate::rules::copies::decide(pass, spec, &nodes, findings);
+    let (spec, exempting) = crate::rules::copies::decide(pass, spec, &nodes);
     let (cluster, certificates, log_levels, issuing) = assemble(pass, spec, nodes, listeners, findings);
     let (console, admitting) = console::decide(pass, &cluster, findings);
     let (budget, labelling) = evictions::decide(pass, &cluster, &cluster.nodes, &upkeep, findings);
@@ -61,8 +61,9 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
 
     // Removals come first in the plan, because a node may leave its ConfigMap only after it was unregistered.
     let (withdrawing, orphaned) = (founding::withdraw(pass, &leaving), orphans::decide(pass, &cluster));
+    let of_topics = Steps::from_iter([replicating, exempting]);
     let mut steps =
-        Steps::from_iter([leaving, withdrawing, orphaned, replicating, shrinking, exposing, issuing, applying]);
+        Steps::from_iter([leaving, withdrawing, orphaned, of_topics, shrinking, exposing, issuing, applying]);
     steps.append(pruning::decide(pass, &cluster, &objects, &steps));
     steps.append(roll::propagate_requests(pass, &cluster));
     steps.append(services::decide(pass, &cluster, findings));

@@ -121,7 +121,7 @@ async fn execute(
         | Action::SetDefaultQuotas { .. }
         | Action::ChangeUser { .. }
         | Action::CreateTopic { .. }
-        | Action::RemoveTopicKey { .. }
+        | Action::ConfigureTopics { .. }
         | Action::Replicate { .. }
         | Action::Relocate { .. }
         | Action::RemoveVoter { .. }
@@ -170,7 +170,11 @@ async fn execute_on_brokers(context: &Context, owner: Owner<'_>, action: &Action
         }
         Action::ChangeUser { name, .. } => return done.attempt(|| format!("change the user {name}")),
         Action::CreateTopic { name, .. } => return done.attempt(|| format!("create the topic {name}")),
-        Action::RemoveTopicKey { key, .. } => {
+        Action::ConfigureTopics { key, value: Some(value), topics, .. } => {
+            done.attempt(|| format!("set {key} for topics"))?;
+            ("ConfigChanged", "Configure", format!("{key}={value} was set for {} topics", topics.len()))
+        }
+        Action::ConfigureTopics { key, .. } => {
             done.attempt(|| format!("remove {key} from topics"))?;
             ("ConfigChanged", "Configure", format!("{key} was removed from topics, because Apache Kafka lacks it"))
         }

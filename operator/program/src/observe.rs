@@ -124,6 +124,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
         | Question::DefaultQuotas(_)
         | Question::TieredTopics(_)
         | Question::TopicValues(..)
+        | Question::OwnValues(..)
         | Question::Login { .. }
         | Question::Settings { .. } => ottla_administration::answer(question).await.expect("it is for brokers"),
         Question::MachineLabel { machine, key } => {

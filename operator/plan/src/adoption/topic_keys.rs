@@ -78,7 +78,13 @@ impl Adoption<'_> {
             let values = self.topic_values(key).ok().filter(|values| !values.is_empty())?;
             let topics = values.keys().take(REMOVALS_MAX).cloned().collect();
             let access = access::to_cluster(self.pass.kafka.name(), self.pass.kafka.namespace(), self.pass.inquiry);
-            Some(Action::RemoveTopicKey { pod: self.members.first()?.name.to_owned(), access, key, topics })
+            Some(Action::ConfigureTopics {
+                pod: self.members.first()?.name.to_owned(),
+                access,
+                key,
+                value: None,
+                topics,
+            })
         };
         OWN_KEYS.into_iter().filter_map(remove).collect()
     }

@@ -88,7 +88,10 @@ impl fmt::Display for Action {
             Action::CreateTopic { name, replicas, .. } => {
                 write!(f, "create   topic {name} with replication factor {replicas}")
             }
-            Action::RemoveTopicKey { key, topics, .. } => write!(f, "remove   {key} from {}", topics.join(", ")),
+            Action::ConfigureTopics { key, value: Some(value), topics, .. } => {
+                write!(f, "set      {key}={value} for {}", topics.join(", "))
+            }
+            Action::ConfigureTopics { key, topics, .. } => write!(f, "remove   {key} from {}", topics.join(", ")),
             Action::Replicate { partitions, .. } => {
                 write!(f, "resize   {} partitions of internal topics to the size of the cluster", partitions.len())
             }

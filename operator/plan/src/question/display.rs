@@ -25,7 +25,9 @@ impl fmt::Display for Question {
             Question::Directories(access) => write!(f, "which replicas are in the log directories of {access}?"),
             Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),
             Question::TieredTopics(access) => write!(f, "which topics are tiered, as {access} sees it?"),
-            Question::TopicValues(access, key) => write!(f, "which topics have {key}, as {access} sees it?"),
+            Question::TopicValues(access, key) | Question::OwnValues(access, key, _) => {
+                write!(f, "which topics have {key}, as {access} sees it?")
+            }
             Question::Login { access, name, .. } => write!(f, "which rights does {name} have, as {access} sees it?"),
             Question::Password(purpose) => write!(f, "which new password is there for {purpose}?"),
             Question::MachineLabel { machine, key } => write!(f, "what is the label {key} of node {machine}?"),

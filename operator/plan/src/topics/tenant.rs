@@ -1,6 +1,7 @@
 //! Confines a KafkaTopic to the names and settings that its namespace may use. These checks need no broker, so a
 //! refusal reveals nothing about other topics. The caps are in [`super::usage`].
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
@@ -15,6 +16,7 @@ use super::{
     Control, ObservedTopic, TopicPlan, name_field, not_ready, path_of, plan_limited_topic, settings, topic_name,
 };
 use crate::model::TopicController;
+use crate::rules::copies;
 use crate::tenancy::{Grant, Tenants, why_ungranted};
 
 const ANY: RangeInclusive<f64> = f64::NEG_INFINITY..=f64::INFINITY;
@@ -58,7 +60,9 @@ pub fn plan_served_topic(
     let excess = grant.and_then(|grant| check_settings(resource, grant));
     let granted = grant.map(|grant| alterable(grant, controller));
     let alterable = granted.as_ref().or(controller.alterable.as_ref());
-    let mut plan = plan_limited_topic(resource, siblings, observed, controller, alterable, now);
+    let wanted =
+        if controller.has_derived_minimum { copies::exempted(resource, observed) } else { Cow::Borrowed(resource) };
+    let mut plan = plan_limited_topic(&wanted, siblings, observed, controller, alterable, now);
     plan.control = match plan.control {
         _ if foreign.is_some() => Control::Release,
         // This id comes from the status, where a tenant may have written that of another's topic.

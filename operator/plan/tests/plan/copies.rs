@@ -2,12 +2,13 @@
 
 use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
+use ottla_plan::Action;
 use ottla_plan::question::ObservedPartition;
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
 use crate::support::strimzi::Strimzi;
-use crate::support::{Namespace, built, reasons, restarted, smallest, with};
+use crate::support::{Namespace, built, restarted, smallest, with};
 
 const MINIMUM: &str = "min.insync.replicas";
 
@@ -56,15 +57,37 @@ fn the_minimum_follows_scaling_and_waits_for_topics_without_a_replica_to_spare()
     assert_eq!(scale(&mut namespace, &mut kafka, 3), "2");
     assert_eq!(scale(&mut namespace, &mut kafka, 2), "1");
 
-    let is_warned = |kafka: &Kafka| reasons(kafka.status.json(), "Warning").concat().contains("topic orders has two");
-    // The last topic is created after the minimum was raised, and must not lower it for all others.
-    for (replicas, in_sync, expected, warned) in
-        [(2, 2, "1", true), (3, 2, "1", false), (3, 3, "2", false), (2, 2, "2", false)]
-    {
+    for (in_sync, expected) in [(2, "1"), (3, "2")] {
         namespace.partitions.retain(|one| one.name != "orders-0");
-        namespace.partitions.push(partition(replicas, in_sync));
-        assert_eq!(scale(&mut namespace, &mut kafka, 3), expected, "{in_sync} of {replicas}");
-        assert_eq!(is_warned(&kafka), warned, "{in_sync} of {replicas}");
+        namespace.partitions.push(partition(3, in_sync));
+        assert_eq!(scale(&mut namespace, &mut kafka, 3), expected, "{in_sync} in sync");
+    }
+}
+
+#[test]
+fn a_topic_with_two_replicas_is_exempted_before_the_minimum_is_raised() {
+    let (mut namespace, kafka) = built(&sized(2, json!({})));
+    namespace.partitions.push(partition(2, 2));
+    let plans = namespace.converge(&mut with(&kafka, "/kafka/replicas", json!(3)), &mut []);
+    let first =
+        |text: &str| plans.iter().position(|plan| plan.actions.iter().any(|one| one.to_string().contains(text)));
+    assert!(first("min.insync.replicas=1 for orders").unwrap() < first("set      Pod").unwrap());
+    assert_eq!(namespace.setting(NodeId(0), "my-cluster-kafka-0", MINIMUM).value.unwrap(), "2");
+}
+
+#[test]
+fn a_new_topic_with_two_replicas_stays_writable_during_restarts_unless_somebody_chose_its_minimum() {
+    for (config, has_own, expected) in [(json!({}), false, 1), (json!({}), true, 2), (json!({MINIMUM: 2}), false, 2)] {
+        let (mut namespace, kafka) = built(&sized(3, config));
+        namespace.settings.disruption_budgets = false;
+        namespace.partitions.push(ObservedPartition { in_sync_min: 2, ..partition(2, 2) });
+        namespace.topic_values.insert(MINIMUM, has_own.then(|| ("orders".into(), "2".into())).into_iter().collect());
+        let mut kafka = with(&kafka, "/kafka/template", json!({"pod": {"priorityClassName": "high"}}));
+        let plans = namespace.converge(&mut kafka, &mut []);
+        let mut before =
+            plans.iter().flat_map(|plan| &plan.actions).take_while(|one| !matches!(one, Action::RestartPod { .. }));
+        assert_eq!(before.any(|one| matches!(one, Action::ConfigureTopics { .. })), expected == 1);
+        assert_eq!(namespace.partitions.iter().find(|one| one.name == "orders-0").unwrap().in_sync_min, expected);
     }
 }
 

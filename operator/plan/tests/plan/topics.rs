@@ -425,3 +425,20 @@ fn a_topic_is_made_diskless_and_ordinary_again() {
     run(&mut topic, &[], &mut brokers);
     assert_eq!(condition(&topic), "Ready False InvalidResourceException");
 }
+
+#[test]
+fn a_topic_with_two_replicas_is_exempt_from_a_minimum_that_nobody_chose() {
+    const MINIMUM: &str = "min.insync.replicas";
+    for (has_derived_minimum, spec, present, expected) in [
+        (true, json!({"replicas": 2}), None, Some("1")),
+        (true, json!({}), Some(2), Some("1")),
+        (true, json!({"replicas": 2, "config": {MINIMUM: 2}}), None, Some("2")),
+        (true, json!({"replicas": 3}), Some(2), None),
+        (false, json!({"replicas": 2}), Some(2), None),
+    ] {
+        let controller = TopicController { has_derived_minimum, ..TopicController::default() };
+        let mut brokers = present.map(|copies| Brokers::with("t", 1, copies, &[(MINIMUM, "1")])).unwrap_or_default();
+        run_under(&controller, &mut resource("t", spec.clone()), &[], &mut brokers);
+        assert_eq!(brokers.0["t"].config.get(MINIMUM).map(String::as_str), expected, "{spec}");
+    }
+}

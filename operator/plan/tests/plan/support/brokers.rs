@@ -7,6 +7,7 @@ use super::*;
 
 impl Namespace {
     /// Carries out an action that goes to the brokers.
+    // A table of the effects of each action.
     pub(super) fn send_to_brokers(&mut self, action: &Action) {
         match action {
             Action::Configure { scope, settings, .. } => {
@@ -37,7 +38,13 @@ impl Namespace {
                 self.console_user.has_password = self.console_password.is_some();
             }
             Action::CreateTopic { name, replicas, config, .. } => self.create_topic(name, *replicas, config),
-            Action::RemoveTopicKey { key, topics, .. } => {
+            Action::ConfigureTopics { key, value: Some(value), topics, .. } => {
+                for topic in topics {
+                    self.set_minimum(topic, Some(value));
+                    self.topic_values.entry(key).or_default().insert(topic.clone(), (*value).to_owned());
+                }
+            }
+            Action::ConfigureTopics { key, topics, .. } => {
                 self.topic_values.get_mut(key).unwrap().retain(|topic, _| !topics.contains(topic));
             }
             Action::Replicate { partitions, .. } => {

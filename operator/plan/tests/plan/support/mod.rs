@@ -218,7 +218,7 @@ impl Namespace {
             Question::TieredTopics(_) => {
                 Answer::TieredTopics(self.silence.clone().map_or(Ok(self.tiered_topics.clone()), Err))
             }
-            Question::TopicValues(_, key) => {
+            Question::TopicValues(_, key) | Question::OwnValues(_, key, _) => {
                 let values = self.topic_values.get(key).cloned().unwrap_or_default();
                 Answer::TopicValues(self.silence.clone().map_or(Ok(values), Err))
             }

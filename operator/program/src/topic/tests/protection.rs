@@ -41,10 +41,11 @@ async fn a_protected_topic_is_released_with_an_event_and_each_deletion_names_its
 async fn a_return_to_kafka_removes_only_the_named_key() {
     let broker = Broker::start().await;
     broker.state().create("orders", names::keys([(DELETION_PROTECTION_KEY, "true"), ("retention.ms", "5")]));
-    let action = ottla_plan::Action::RemoveTopicKey {
+    let action = ottla_plan::Action::ConfigureTopics {
         pod: String::new(),
         access: Access::plaintext(broker.address.as_str()),
         key: DELETION_PROTECTION_KEY,
+        value: None,
         topics: vec!["orders".to_owned()],
     };
     Box::pin(ottla_administration::execute(&action)).await.unwrap().unwrap();
