@@ -239,7 +239,13 @@ test("hostile messages stay text, also in an export", async ({ cluster, journey,
   await journey.step("export", async () => {
     await button(page, "Export").click();
     await page.getByRole("radio", { name: "CSV" }).check();
-    const [download] = await Promise.all([page.waitForEvent("download"), journey.dialog.getByText("Download").click()]);
+    const start = journey.dialog.getByRole("button", { name: "Download" });
+    const json = { tried: "Could not export.", answer: "A transaction is still open.", remedy: "Try again." };
+    journey.allow(/status of 409/);
+    await page.route(/messages\/export/, (route) => route.fulfill({ status: 409, json }), { times: 1 });
+    await start.click();
+    await expect(journey.dialog.getByRole("alert")).toContainText(json.answer);
+    const [download] = await Promise.all([page.waitForEvent("download"), start.click()]);
     const cells = readFileSync(await download.path(), "utf8").split("\r\n");
     expect(cells).toHaveLength(5);
     expect(cells[1]).toContain(`,"'=cmd|`);

@@ -68,7 +68,7 @@ test("a topic is deleted only after its readers are named and its name is typed"
   });
   await journey.step("export first", async () => {
     const download = page.waitForEvent("download");
-    await journey.press(page.getByRole("link", { name: "Export the messages first" }));
+    await journey.press(page.getByRole("button", { name: "Export the messages first" }));
     const chunks = await (await (await download).createReadStream()).toArray();
     expect(chunks.join("").trim().split("\n")).toHaveLength(30);
   });

@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::{StreamExt, stream};
@@ -13,17 +14,27 @@ use ottla_http::{Body, Bytes, StatusCode};
 use ottla_search::{Filter, Format, Match, Part, SchemaId, Side};
 use serde_json::{Value, json};
 
-use super::reader::Job;
+use super::plan::Plan;
+use super::reader::{Job, Reader};
 use super::{open, plan, slots};
 
 /// The messages that can be chosen: the rows of the page.
 const PLACES_MAX: usize = 500;
+/// The wait for open transactions. Proxies commonly give up on a response after a minute, and the reason would be lost.
+const WAIT_MAX: Duration = Duration::from_secs(50);
 
 /// Adjacent offsets of one partition.
 pub(super) type Stretch = (i32, Range<i64>);
 
 /// Answers `export?q=LINE&as=jsonl|csv`, optionally with `places`, `format`, and `zone`, since a link has no headers.
+///
+/// With `check=true`, it answers `null` in place of the file. The page asks that first, because a browser does not show why
+/// a download was refused.
 pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
+    export(call, WAIT_MAX).await
+}
+
+async fn export(call: &Call, wait_max: Duration) -> Result<Reply, Problem> {
     let extension = call.required("as")?;
     if !["jsonl", "csv"].contains(&extension) {
         return Err(Problem::invalid("as", "must be jsonl or csv", extension, "Correct the address."));
@@ -32,20 +43,17 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     call.zone = call.query("zone").map(Zone::named).transpose()?.unwrap_or_default();
     let places = call.query("places").map(|places| stretches(places.split(','))).transpose()?;
     let slot = slots::take(&call).await?;
-    let (plan, filter, reader) =
+    let (mut plan, filter, mut reader) =
         Box::pin(plan::prepare(&call, call.required("q")?, open::format(&call)?, None)).await?;
     // Chosen messages may no longer match a relative time.
     let filter = if places.is_some() { Filter::all() } else { filter };
     let stretches: VecDeque<Stretch> = match places {
         Some(places) => places.into(),
-        None if plan.meets_open_transaction => {
-            let answer = "An open transaction hides the newest messages, so the file would be incomplete.";
-            let remedy = "Try again when it has ended, or add an until: from before it began to the search line.";
-            let attempt = format_args!("export topic {}", plan.line.topic);
-            return Err(Problem::new(StatusCode::CONFLICT, attempt, answer, remedy));
-        }
-        None => plan.failures.into_values().try_for_each(Err).map(|()| plan.ranges.into_iter().collect())?,
+        None => Box::pin(all_offsets(&mut plan, &mut reader, wait_max)).await?,
     };
+    if call.query("check") == Some("true") {
+        return Ok(Reply::Json(b"null".to_vec()));
+    }
     let (topic, is_csv) = (plan.line.topic.clone(), extension == "csv");
     let mut job = Job::new(filter, move |found| if is_csv { csv_line(found) } else { json_line(&topic, found) });
     job.weigh = String::len;
@@ -66,6 +74,24 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
         stream::iter(is_csv.then(|| Ok(Bytes::from_static(b"partition,offset,timestamp,key,value,headers\r\n"))));
     let name = format!("{}.{extension}", plan.line.topic);
     Ok(Reply::Download { name, body: Body::Stream(heading.chain(chunks).boxed()) })
+}
+
+/// Returns the offsets of all matches, once the transactions that hide some have ended.
+async fn all_offsets(plan: &mut Plan, reader: &mut Reader, wait_max: Duration) -> Result<VecDeque<Stretch>, Problem> {
+    plan.await_transactions(reader, wait_max).await;
+    if let Some((_, failure)) = plan.failures.pop_first() {
+        return Err(failure);
+    }
+    let Some((partition, offset)) = plan.open_transaction else { return Ok(plan.ranges.clone().into_iter().collect()) };
+    let topic = &plan.line.topic;
+    let answer = format!(
+        "A transaction is still open at offset {offset} of partition {partition}. It hides the messages behind it, so the \
+         file would be incomplete."
+    );
+    let remedy = format!(
+        "Try again when it has ended, or limit the search line to earlier offsets. `ottla transactions producers {topic}` shows it."
+    );
+    Err(Problem::new(StatusCode::CONFLICT, format_args!("export topic {topic}"), answer, remedy))
 }
 
 /// Reads places such as `3:4711`, and joins adjacent ones.
@@ -161,7 +187,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_committed_messages_are_exported_and_an_open_transaction_refuses_a_whole_export() {
+    async fn only_committed_messages_are_exported_and_a_whole_export_waits_for_the_transactions_of_its_start() {
         let folder = tempfile::tempdir().unwrap();
         let broker = OttlaBroker::start_configured(folder.path(), &[]).unwrap();
         let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
@@ -191,8 +217,9 @@ mod tests {
         };
         let (path, visitor) = (["messages", "export"].map(str::to_owned), Visitor::of_console(String::new(), &cluster));
         let call = |uri| Call::new(&request(uri), &path, Arc::clone(&cluster), Arc::clone(&visitor)).unwrap();
-        let Err(refusal) = Box::pin(route(&call("/?q=orders&as=jsonl"))).await else { panic!("it was exported") };
-        assert!(refusal.status == 409 && refusal.answer.contains("An open transaction"), "{refusal:?}");
+        let check = call("/?q=orders&as=jsonl&check=true");
+        let Err(refusal) = Box::pin(export(&check, Duration::ZERO)).await else { panic!("it was exported") };
+        assert!(refusal.status == 409 && refusal.answer.contains("offset 4 of partition 0"), "{refusal:?}");
         let export = answer(&call("/?q=orders&as=jsonl&places=0:0,0:1,0:2")).await;
         let search = answer(&post(&cluster, "messages/search", &json!({"line": "orders"}))).await;
         for text in [&export, &search] {
@@ -200,9 +227,15 @@ mod tests {
             assert_eq!(shown, [false, true, false], "{text}");
         }
         assert!(search.contains("An open transaction hides"), "{search}");
-        let deletion = json!({"step": "preview", "input": {"topic": "orders"}});
-        let preview = answer(&post(&cluster, "topics/delete", &deletion)).await;
-        assert!(preview.contains("A transaction is open"), "{preview}");
+
+        // The next transaction begins before the export looks again, and stays open.
+        let (mut plan, _, mut reader) = Box::pin(plan::prepare(&check, "orders", None, None)).await.unwrap();
+        Box::pin(producer.commit()).await.unwrap();
+        Box::pin(producer.send("orders", &[NewRecord::default()])).await.unwrap();
+        assert_eq!(Box::pin(all_offsets(&mut plan, &mut reader, WAIT_MAX)).await.unwrap(), [(0, 0..6)]);
+        Box::pin(producer.abort()).await.unwrap();
+        assert_eq!(answer(&check).await, "null");
+        assert_eq!(answer(&call("/?q=orders&as=jsonl")).await.lines().count(), 2);
         cluster.close();
     }
 

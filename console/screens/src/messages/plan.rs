@@ -2,13 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 
 use ottla_client::{Edge, Isolation, OffsetQuery, Timestamp, partition_for_key};
 use ottla_console_cluster::{Call, Operation, Operations, Problem, Refusal, Zone, now};
 use ottla_http::StatusCode;
 use ottla_search::{ANY_TIME, Cursor, Extent, Filter, Format, Line, LineError, Ranges, plan_offsets};
+use tokio::time::{Instant, sleep};
 
 use super::reader::{Reader, Source};
+
+/// The pause between looks at open transactions. Each look repeats the lookups by time, which read from the disk.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The reading that a line asks for.
 pub(super) struct Plan {
@@ -18,8 +23,10 @@ pub(super) struct Plan {
     pub(super) ranges: Ranges,
     /// The offsets after the times that are not read.
     pub(super) later: u64,
-    /// True if an open transaction hides offsets that would otherwise be read.
-    pub(super) meets_open_transaction: bool,
+    /// The ends of the partitions when the plan was made, including open transactions.
+    written: BTreeMap<i32, i64>,
+    /// The first partition in which an open transaction hides such offsets that would otherwise be read, and its offset.
+    pub(super) open_transaction: Option<(i32, i64)>,
     /// The partitions whose offsets are not known.
     pub(super) failures: BTreeMap<i32, Problem>,
     /// The partition to which Java's producers send the wanted key.
@@ -53,19 +60,23 @@ pub(super) async fn prepare(
     }
     let partitions = partitions(&line, count)?;
     let preferred = line.key.as_ref().filter(|_| 0 < count).map(|key| partition_for_key(key.as_bytes(), count));
-    let (ranges, failures) = Default::default();
+    let (ranges, mut failures) = Default::default();
+    // These come first, so that only an open transaction can keep the committed end below them.
+    let written =
+        reader.locate_at(Isolation::ReadUncommitted, &partitions, OffsetQuery::Edge(Edge::End), &mut failures).await;
     let mut plan = Plan {
         line,
         times,
         topic_id,
         ranges,
         later: 0,
-        meets_open_transaction: false,
+        written,
+        open_transaction: None,
         failures,
         preferred,
         operations,
     };
-    plan.locate(&mut reader, &partitions).await;
+    plan.locate(&mut reader).await;
     Ok((plan, filter, reader))
 }
 
@@ -101,12 +112,20 @@ impl Plan {
         });
     }
 
-    async fn locate(&mut self, reader: &mut Reader, partitions: &[i32]) {
-        let failures = &mut self.failures;
+    /// Extends the ranges until no transaction hides what was written before the plan. Transactions that have begun since
+    /// do not count, because a busy topic always has one.
+    pub(super) async fn await_transactions(&mut self, reader: &mut Reader, wait_max: Duration) {
+        let deadline = Instant::now() + wait_max;
+        while self.open_transaction.is_some() && self.failures.is_empty() && Instant::now() < deadline {
+            sleep(POLL_INTERVAL).await;
+            self.locate(reader).await;
+        }
+    }
+
+    async fn locate(&mut self, reader: &mut Reader) {
+        (self.later, self.open_transaction) = (0, None);
+        let (partitions, failures) = (&Vec::from_iter(self.written.keys().copied()), &mut self.failures);
         let starts = reader.locate(partitions, OffsetQuery::Edge(Edge::Beginning), failures).await;
-        // These come first, so that only an open transaction can keep the committed end below them.
-        let written =
-            reader.locate_at(Isolation::ReadUncommitted, partitions, OffsetQuery::Edge(Edge::End), failures).await;
         let ends = reader.locate(partitions, OffsetQuery::Edge(Edge::End), failures).await;
         let mut bounds = [None, None];
         for (bound, time) in bounds.iter_mut().zip([self.times.start, self.times.end]) {
@@ -120,7 +139,9 @@ impl Plan {
             let at = |found: &BTreeMap<i32, i64>| Some(found[partition]).filter(|at| 0 <= *at).unwrap_or(log.end);
             let times = bounds[0].as_ref().map_or(log.start, at)..bounds[1].as_ref().map_or(log.end, at);
             let (range, later) = plan_offsets(&self.line, &Extent { log, times });
-            self.meets_open_transaction |= ends[partition] <= range.end && ends[partition] < written[partition];
+            if ends[partition] <= range.end && ends[partition] < self.written[partition] {
+                self.open_transaction.get_or_insert((*partition, ends[partition]));
+            }
             self.ranges.insert(*partition, range);
             self.later = self.later.saturating_add(later);
         }

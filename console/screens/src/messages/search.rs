@@ -209,7 +209,7 @@ impl Search {
             unchecked: tally.unchecked,
             share,
             later: plan.later,
-            meets_open_transaction: plan.meets_open_transaction,
+            meets_open_transaction: plan.open_transaction.is_some(),
             end,
         });
         let cursor = Cursor { found, tally, offsets_done, remaining, ..Cursor::new(plan.topic_id, plan.times.clone()) };

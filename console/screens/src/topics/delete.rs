@@ -62,7 +62,6 @@ pub(super) async fn topic(call: &Call) -> Result<Reply, Problem> {
     let usage = logs::usage(call, &view, topic, PREVIEW_WAIT).await;
     draft.explain(of_deletion(&usage, now()));
     draft.explain(logs::hidden_readers(&view, topic));
-    draft.explain(logs::open_transaction(call, topic, PREVIEW_WAIT).await);
     draft.explain([(Severity::Look, ONLY_FROM_TRASH.to_owned())]);
     // Otherwise the KafkaTopic would be deleted, and its topic would stay.
     let protection = call.visitor.admin().await?.topic_values(&[name], PROTECTION).await.unwrap_or_default();
@@ -124,7 +123,6 @@ pub(super) async fn records(call: &Call) -> Result<Reply, Problem> {
         draft.explain(of_loss(&loss));
         draft.explain(of_users(&logs::usage(call, &view, topic, PREVIEW_WAIT).await, now()));
         draft.explain(logs::hidden_readers(&view, topic));
-        draft.explain(logs::open_transaction(call, topic, PREVIEW_WAIT).await);
         draft.explain([(Severity::Look, IRREVERSIBLE.to_owned())]);
     }
     if !action.is_cleared(&draft.preview)? {

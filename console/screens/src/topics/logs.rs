@@ -9,8 +9,7 @@ use ottla_advice::topics::change::{Consequence, Cut, Loss};
 use ottla_advice::topics::{Reader, Usage};
 use ottla_advice::{PartitionName, Severity};
 use ottla_client::admin::partitions::RecordAge;
-use ottla_client::relay::Relay;
-use ottla_client::{Edge, Isolation, OffsetQuery};
+use ottla_client::{Edge, OffsetQuery};
 use ottla_console_cluster::image::Topic;
 use ottla_console_cluster::{Call, View};
 use ottla_vocabulary::Timestamp;
@@ -53,22 +52,6 @@ pub(super) async fn cuts(
         Some(partitions.iter().filter_map(cut).collect::<Cuts>())
     });
     timeout(wait, reading).await.ok().flatten().unwrap_or_default()
-}
-
-/// Returns a warning if a transaction is open, because an export ends where that begins.
-pub(super) async fn open_transaction(call: &Call, topic: &Topic, wait: Duration) -> Option<Consequence> {
-    let (partitions, connection) = (led(topic, &numbers(topic)), call.visitor.connection());
-    let reading = Box::pin(async {
-        let mut relay = Relay::new(&connection.bootstrap, connection.settings);
-        relay.refresh(&[&topic.name]).await.ok()?;
-        let ends = relay.edges(partitions.iter(), Edge::End, Isolation::ReadUncommitted).await;
-        let stable = relay.edges(partitions.iter(), Edge::End, Isolation::ReadCommitted).await;
-        let is_open =
-            |name| matches!((stable.get(name), ends.get(name)), (Some(Ok(stable)), Some(Ok(end))) if stable < end);
-        Some(partitions.iter().any(is_open))
-    });
-    let text = "A transaction is open. An export lacks its messages, and all later ones of their partitions.";
-    timeout(wait, reading).await.ok()??.then(|| (Severity::Look, text.to_owned()))
 }
 
 /// Returns the content of a topic and its readers.

@@ -14,6 +14,7 @@ export * from "./Chart";
 export * from "./Code";
 export { Dialog } from "./Dialog";
 export * from "./Door";
+export * from "./Export";
 export * from "./Field";
 export * from "./Icon";
 export * from "./Layout";

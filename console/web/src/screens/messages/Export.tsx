@@ -2,7 +2,7 @@
 
 import { useState } from "react";
 import type { Encoding } from "../../api/types/messages";
-import { apiUrl, Button, Choice, Dialog, plural, Text, useZone } from "../../parts";
+import { Button, Choice, Dialog, Problem, plural, Text, useExport, useZone } from "../../parts";
 
 const KINDS = {
   jsonl: "One line for each message, with its exact bytes unless they are masked. ottla produce --json reads it back.",
@@ -18,13 +18,14 @@ interface ExportProps {
 
 export function Export({ line, format, places, onClose }: ExportProps) {
   const [kind, setKind] = useState<keyof typeof KINDS>("jsonl");
-  const url = apiUrl("messages/export", { q: line, as: kind, format, zone: useZone(), places: places.join(",") });
+  const params = { q: line, as: kind, format, zone: useZone(), places: places.join(",") };
+  const { start, busy, error } = useExport(params, onClose);
   const footer = (
     <>
       <Button onClick={onClose}>Cancel</Button>
-      <a className="button" data-kind="primary" href={url} download onClick={() => setTimeout(onClose)}>
+      <Button kind="primary" busy={busy} onClick={start}>
         Download
-      </a>
+      </Button>
     </>
   );
   const options = [
@@ -37,10 +38,14 @@ export function Export({ line, format, places, onClose }: ExportProps) {
       {...{ footer, onClose }}
     >
       {places.length === 0 && (
-        <Text>The file gets every message that matches the line, also those beyond the search’s limits.</Text>
+        <Text>
+          The file gets every message that matches the line, also those beyond the search’s limits. The download begins
+          when the transactions that are open have ended.
+        </Text>
       )}
       <Choice label="Format" options={options} value={kind} onChange={setKind} />
       <Text soft>{KINDS[kind]}</Text>
+      {error !== null && <Problem error={error} />}
     </Dialog>
   );
 }

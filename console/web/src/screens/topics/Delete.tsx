@@ -2,7 +2,7 @@
 
 import { useState } from "react";
 import type { DeleteInput, DeleteRecordsInput, RecordRange, TopicPage } from "../../api/types/topics";
-import { ActionDialog, apiUrl, Choice, navigate, Text, TextField, to } from "../../parts";
+import { ActionDialog, Button, Choice, navigate, Problem, Text, TextField, to, useExport } from "../../parts";
 import styles from "./topics.module.css";
 
 interface Props {
@@ -85,12 +85,16 @@ export function DeleteMessages({ topic, onClose }: Props) {
 }
 
 function Export({ topic }: { topic: TopicPage }) {
+  const { start, busy, error } = useExport({ q: topic.name, as: "jsonl" });
   if (topic.messages === "0") return null;
   return (
-    <Text>
-      <a href={apiUrl("messages/export", { q: topic.name, as: "jsonl" })} download>
-        Export the messages first
-      </a>
-    </Text>
+    <>
+      <Text>
+        <Button kind="quiet" busy={busy} onClick={start}>
+          Export the messages first
+        </Button>
+      </Text>
+      {error !== null && <Problem error={error} />}
+    </>
   );
 }

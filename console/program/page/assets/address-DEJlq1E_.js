@@ -1,1 +1,0 @@
-import{At as e}from"./shared-fomBhjWu.js";function t(t){return/^\.\.?$/.test(t)?e(`groups`,{id:t}):e([`groups`,t])}export{t};

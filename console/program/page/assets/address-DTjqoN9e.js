@@ -1,0 +1,1 @@
+import{jt as e}from"./shared-BK42MimZ.js";function t(t){return/^\.\.?$/.test(t)?e(`groups`,{id:t}):e([`groups`,t])}export{t};
