@@ -6,6 +6,7 @@ use anyhow::{Context, Result, anyhow};
 use clap::Args;
 use ottla_client::Admin;
 use ottla_config::Properties;
+use ottla_http_plan::{RegistryApi, Trust};
 use ottla_mirror::schemas::Registry;
 use ottla_mirroring::{Config, Settings};
 
@@ -32,8 +33,8 @@ pub(super) struct NewRegistry {
 pub(super) struct RegistryAccess {
     pub(super) url: String,
     pub(super) user_info: Option<String>,
-    /// The token of a registry of `ottla up`. The operator gives it to the mirror, so it belongs in no manifest.
-    pub(super) token: Option<String>,
+    /// The token and the CA of a registry of `ottla up`. The operator gives them to the mirror, so they belong in no manifest.
+    pub(super) local: Option<RegistryApi>,
     /// The trusted CAs, as PEM text.
     pub(super) certificates: Option<String>,
 }
@@ -81,9 +82,9 @@ impl NewRegistry {
         let stored = stored.filter(|stored| given.is_none_or(|url| url == stored.url));
         let url = given.or(default_url).filter(|url| !url.is_empty());
         let named =
-            |url: &str| RegistryAccess { url: url.to_owned(), user_info: None, token: None, certificates: None };
+            |url: &str| RegistryAccess { url: url.to_owned(), user_info: None, local: None, certificates: None };
         let Some(access) = stored.or_else(|| url.map(named)) else { return Ok(None) };
-        Ok(Some(RegistryAccess { token: services::local::token_at(state, &access.url)?, ..access }))
+        Ok(Some(RegistryAccess { local: services::local::registry_at(state, &access.url)?, ..access }))
     }
 }
 
@@ -102,13 +103,18 @@ impl RegistryAccess {
         };
         let login = keys.get("username").zip(keys.get("password"));
         let user_info = login.map(|(user, password)| format!("{user}:{password}"));
-        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, token: None, certificates }))
+        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, local: None, certificates }))
     }
 
     /// Returns a client. Nothing is contacted yet.
     pub(super) fn open(&self) -> Result<Registry> {
-        let login = self.user_info.clone().or_else(|| Some(format!("operator:{}", self.token.as_ref()?)));
-        Registry::new(&self.url, login.as_deref(), self.certificates.as_deref())
+        let login =
+            self.user_info.clone().or_else(|| Some(format!("operator:{}", self.local.as_ref()?.token.as_ref()?)));
+        let authorities = match &self.local {
+            Some(RegistryApi { trust: Some(Trust::Authorities(pem)), .. }) => Some(pem.as_str()),
+            _ => None,
+        };
+        Registry::new(&self.url, login.as_deref(), self.certificates.as_deref().or(authorities))
             .map_err(|why| anyhow!("schema registry: {why}"))
     }
 }

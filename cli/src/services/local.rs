@@ -24,14 +24,14 @@ pub(super) fn registries(state: &Path, target: &Target) -> Result<Known> {
     of_cluster(state, target, &view, known)
 }
 
-/// Returns the operator's token for the registry at a URL, if `ottla up` runs one there that demands a login.
-pub(crate) fn token_at(state: &Path, url: &str) -> Result<Option<String>> {
+/// Returns how the operator reaches the registry at a URL, if `ottla up` runs one there.
+pub(crate) fn registry_at(state: &Path, url: &str) -> Result<Option<RegistryApi>> {
     let url = url.trim_end_matches('/').replace("://localhost:", "://127.0.0.1:");
     for one in running(state)?.servers.iter().filter(|one| one.kind == Kind::SchemaRegistry) {
         if let Some(api) =
             RegistryApi::within(&folder::world(state, one.namespace())?, one).filter(|api| api.url == url)
         {
-            return Ok(api.token);
+            return Ok(Some(api));
         }
     }
     Ok(None)

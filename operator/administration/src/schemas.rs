@@ -7,8 +7,8 @@ use hyper::Method;
 use ottla_crds::raw::SchemaResource;
 use ottla_crds::{CommonStatus, Part, Status};
 use ottla_http::Peers;
-use ottla_http_plan::RegistryApi;
 use ottla_http_plan::schema::{Call, OUT_OF_TURN, Pass, REFUSED, REGISTRY_NOT_READY, subject_of};
+use ottla_http_plan::{RegistryApi, Trust};
 use ottla_plan::World;
 use ottla_vocabulary::{Secret, Timestamp};
 use serde_json::{Value, json};
@@ -98,7 +98,15 @@ async fn drive(mut pass: Pass<'_>, registry: &mut Result<RestClient, String>, no
 }
 
 fn client(api: &RegistryApi) -> Result<RestClient, String> {
-    let peers = api.certificate.as_deref().map_or_else(|| Ok(Peers::default()), Peers::pinned);
-    let peers = peers.map_err(|why| format!("spec.http.tls.certificateAndKey: {why}"))?;
+    let peers = match &api.trust {
+        Some(Trust::Pinned(pem)) => {
+            Peers::pinned(pem.as_bytes()).map_err(|why| format!("spec.http.tls.certificateAndKey: {why}"))?
+        }
+        Some(Trust::Authorities(pem)) => {
+            let tls = ottla_client::Tls::new(pem.as_bytes(), None);
+            Peers::trusting(&tls.map_err(|why| format!("the cluster CA cannot be used: {why}"))?)
+        }
+        None => Peers::default(),
+    };
     Ok(RestClient::new(&api.url, peers, api.token.as_ref().map(|token| Secret::new(format!("Bearer {token}")))))
 }

@@ -49,6 +49,8 @@ pub const RACK_CONTAINER: &str = "kafka-init";
 
 /// The entry of a registry's credentials with the token that may do everything there.
 pub const REGISTRY_TOKEN_FILE: &str = "_operator.token";
+/// The entry of a registry's credentials with the certificates of the cluster CA, if that has issued the registry's own.
+pub const REGISTRY_CA_FILE: &str = "_server-ca.crt";
 
 /// The mount path of the ConfigMap.
 pub const CONFIG_PATH: &str = "/opt/kafka/custom-config";

@@ -1,4 +1,5 @@
-//! Lets a migration log in to a SchemaRegistry of its own namespace, which demands a login if its Kafka does.
+//! Lets a migration log in to a SchemaRegistry of its own namespace, which demands a login if its Kafka does, and trust
+//! the certificate that the operator has issued to it.
 //!
 //! The mirror gets the operator's token, because that works with every kind of login. This gives its author no new right:
 //! whoever writes a mirror can read all Secrets of the namespace.
@@ -13,14 +14,18 @@ use crate::references::References;
 /// The end of the name of a registry's Service, and of its pods before their number.
 const SUFFIX: &str = "-registry";
 
-/// Adds the token to a connector's settings for each such registry for which they have no login.
+/// Adds the token and the CA of each such registry to a connector's settings, unless they have their own.
 pub(crate) fn add(config: &mut Properties, namespace: &str, platform: &Platform, references: &References<'_>) {
     for side in ["source", "target"] {
-        let [url, login] = ["url", "user.info"].map(|key| format!("ottla.migration.{side}.registry.{key}"));
+        let [url, login, trust] =
+            ["url", "user.info", "certificates"].map(|key| format!("ottla.migration.{side}.registry.{key}"));
         let Some(resource) = config.get(&url).and_then(|url| registry_at(url, namespace, platform)) else { continue };
         let secret = Names { kind: Kind::SchemaRegistry, resource }.credentials();
         if !config.contains_key(&login) && references.has_entry(&secret, names::REGISTRY_TOKEN_FILE) {
             config.insert(login, format!("operator:{}", names::secret_entry(&secret, names::REGISTRY_TOKEN_FILE)));
+        }
+        if !config.contains_key(&trust) && references.has_entry(&secret, names::REGISTRY_CA_FILE) {
+            config.insert(trust, names::secret_entry(&secret, names::REGISTRY_CA_FILE));
         }
     }
 }

@@ -60,9 +60,12 @@ pub(crate) fn attach(
         findings.refuse_as(WORKERS, Reason::MissingResource, message);
         return Attached::default();
     };
+    let mut awaited = None;
     if wanted.follows_kafka {
-        let method = login::follow_listeners(&mut servers.role, kafka, &inputs.world.platform, findings);
-        wanted.login = method.map(str::to_owned);
+        match login::follow_listeners(servers, kafka, inputs, inquiry, findings) {
+            Ok(method) => wanted.login = method.map(str::to_owned),
+            Err(why) => awaited = Some(why),
+        }
     }
     let has_policies = inputs.settings.network_policies && inputs.world.platform.machine().is_none();
     let doubt = |listener: &ClientListener| doubt::about(listener, servers, has_policies);
@@ -83,10 +86,10 @@ pub(crate) fn attach(
         listener.bootstrap.is_none() || (listener.has_tls && listener.certificates.is_empty())
     };
     if let Some(closed) = of_callers.iter().chain([&own]).find(is_closed) {
-        return Attached {
-            user,
-            awaited: Some(format!("waiting for Kafka {} to open its listener {}", wanted.kafka, closed.name)),
-        };
+        awaited = Some(format!("waiting for Kafka {} to open its listener {}", wanted.kafka, closed.name));
+    }
+    if awaited.is_some() {
+        return Attached { user, awaited };
     }
     let role = &mut servers.role;
     if let Some(user) = &user {

@@ -23,7 +23,8 @@ pub(crate) const PROPERTIES_FILE: &str = "application.properties";
 pub(crate) const POD_IP: &str = "POD_IP";
 /// The credential with the certificate chain of the API.
 pub(crate) const CERTIFICATE_FILE: &str = "_server.crt";
-const KEY_FILE: &str = "_server.key";
+/// The credential with its private key.
+pub(crate) const KEY_FILE: &str = "_server.key";
 const CALLERS_FILE: &str = "_callers.crt";
 
 /// Strimzi's name for the bridge's own logger, because users' inline settings refer to it.
@@ -148,7 +149,9 @@ fn add_certificates(
     credentials: &mut Credentials<'_>,
     references: &mut References<'_>,
 ) {
-    let Some(https) = &servers.role.https else { return };
+    if !servers.role.has_tls() {
+        return;
+    }
     let directory = credentials.directory;
     let mut set = |key: &str, value: String| drop(all.insert(key.to_owned(), value));
     let keys = if servers.is_bridge() {
@@ -158,11 +161,15 @@ fn add_certificates(
         set("ssl.keystore.type", "PEM".to_owned());
         ["ssl.keystore.location", "ssl.keystore.key.location"]
     };
-    for (key, (file, entry)) in keys.into_iter().zip([(CERTIFICATE_FILE, &https.certificate), (KEY_FILE, &https.key)]) {
+    for (key, file) in keys.into_iter().zip([CERTIFICATE_FILE, KEY_FILE]) {
+        set(key, format!("{directory}/{file}"));
+    }
+    credentials.files.extend(servers.role.issued.clone().unwrap_or_default());
+    let Some(https) = &servers.role.https else { return };
+    for (file, entry) in [(CERTIFICATE_FILE, &https.certificate), (KEY_FILE, &https.key)] {
         let secret = ObjectKind::Secret.named(&entry.secret);
         let content = references.entry(&secret, &entry.key, "spec.http.tls.certificateAndKey");
         credentials.files.insert(file.to_owned(), content.unwrap_or_default());
-        set(key, format!("{directory}/{file}"));
     }
     if !https.trusted.is_empty() {
         let field = "spec.http.tls.trustedCertificates";

@@ -7,6 +7,7 @@
 //! - [`plan`] is the pipeline on one page.
 //! - `validate` builds the `model` from a KafkaBridge or a SchemaRegistry, and `conflict` compares registries.
 //! - `cluster` connects a registry to the Kafka that its label names, and `login` makes its callers log in if that Kafka's must.
+//! - `certificate` protects those logins with a certificate from the cluster's CA.
 //! - `configuration` builds the files that a server reads, `render` the objects, and `status` the report.
 //! - `slot` keeps the files of old servers apart from those of new ones.
 //! - [`schema`] decides the calls that register one Schema.
@@ -14,6 +15,7 @@
 pub mod plan;
 pub mod schema;
 
+mod certificate;
 mod cluster;
 mod configuration;
 mod conflict;
@@ -26,4 +28,4 @@ mod validate;
 
 pub use cluster::kafka_of;
 pub use model::management_port;
-pub use plan::{Inputs, RegistryApi, ServersPlan, plan_servers};
+pub use plan::{Inputs, RegistryApi, ServersPlan, Trust, plan_servers};

@@ -4,6 +4,7 @@ use std::ops::Deref;
 
 use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use ottla_connect_plan::model::{Connection, Logging, Metrics, Properties, SecretEntry, TrustedCertificate};
+use ottla_connect_plan::references::Entries;
 use ottla_connect_plan::workload::Workload;
 use ottla_crds::Kind;
 
@@ -39,10 +40,13 @@ pub(crate) struct Role {
     pub(crate) storage: Option<(String, String)>,
     /// The port of the API.
     pub(crate) port: u16,
+    /// The user's certificate.
     pub(crate) https: Option<Https>,
+    /// The credentials with a certificate from the cluster's CA, for a registry without the user's.
+    pub(crate) issued: Option<Entries>,
     /// Whether callers must log in.
     pub(crate) has_login: bool,
-    /// Who may connect to the API, if not everybody.
+    /// The peers that may connect to the API; `None` admits everybody.
     pub(crate) peers: Option<Vec<NetworkPolicyPeer>>,
     /// Whether the resource asks for metrics, with a field by which Strimzi opens their port.
     pub(crate) publishes_metrics: bool,
@@ -84,6 +88,12 @@ pub fn management_port(kind: Kind, api_port: Option<u64>) -> u16 {
     if kind == Kind::KafkaBridge && api_port != Some(8081) { 8081 } else { 8082 }
 }
 
+impl Role {
+    pub(crate) fn has_tls(&self) -> bool {
+        self.https.is_some() || self.issued.is_some()
+    }
+}
+
 impl Servers {
     pub(crate) fn management_port(&self) -> u16 {
         management_port(self.kind, Some(self.role.port.into()))
@@ -105,6 +115,6 @@ impl Servers {
     }
 
     pub(crate) fn scheme(&self) -> &'static str {
-        if self.role.https.is_some() { "https" } else { "http" }
+        if self.role.has_tls() { "https" } else { "http" }
     }
 }

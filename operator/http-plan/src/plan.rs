@@ -4,8 +4,8 @@
 //! On Kubernetes a Deployment replaces outdated pods. On a machine the plan restarts them one at a time.
 
 use ottla_config::Properties;
-use ottla_connect_plan::names::{Names, REGISTRY_TOKEN_FILE as TOKEN_FILE, WORKER_GROUP};
-use ottla_connect_plan::references::{self, References};
+use ottla_connect_plan::names::{Names, REGISTRY_CA_FILE as CA_FILE, REGISTRY_TOKEN_FILE as TOKEN_FILE, WORKER_GROUP};
+use ottla_connect_plan::references::{self, Entries, References};
 use ottla_connect_plan::status::{CREATING, observe_rejection};
 use ottla_connect_plan::validate::{Address, WORKERS};
 use ottla_connect_plan::{WantedWorker, adoption, inspect, roll};
@@ -17,7 +17,7 @@ use ottla_model::console::{Publication, Publishing};
 use ottla_model::finding::{Findings, Reason};
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKind, names};
-use ottla_pki::CryptoError;
+use ottla_pki::{CryptoError, PrivateKey};
 use ottla_plan::question::Inquiry;
 use ottla_plan::rules::racks;
 use ottla_plan::status::with_failures;
@@ -52,6 +52,8 @@ pub struct Inputs<'a> {
     pub now: Timestamp,
     /// Generates the operator's token for a registry.
     pub password: fn() -> Result<String, CryptoError>,
+    /// Generates the key for a registry's certificate.
+    pub key: fn() -> Result<PrivateKey, CryptoError>,
 }
 
 /// The plan for one resource.
@@ -72,8 +74,17 @@ pub struct RegistryApi {
     pub url: String,
     /// The bearer token, if callers must log in.
     pub token: Option<String>,
-    /// The servers' certificate chain in PEM form, if they use TLS. It need not name the Service.
-    pub certificate: Option<Vec<u8>>,
+    /// How the servers are verified, if they use TLS.
+    pub trust: Option<Trust>,
+}
+
+/// The certificates by which a registry is recognized, in PEM form.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Trust {
+    /// The chain that the user has given the servers. It need not name the Service.
+    Pinned(String),
+    /// The cluster CA. It also vouches for a server that has yet to load a renewed certificate.
+    Authorities(String),
 }
 
 /// Plans for one KafkaBridge or SchemaRegistry.
@@ -109,17 +120,28 @@ impl RegistryApi {
     /// Returns the API of a registry as its status and its Secret have it. `world` must be complete.
     pub fn within(world: &World, resource: &ServerResource) -> Option<RegistryApi> {
         let names = Names { kind: resource.kind, resource: resource.name() };
-        let mut stored = references::stored(names.credentials(), &Inquiry::new(world));
-        let token = stored.remove(TOKEN_FILE).and_then(|bytes| String::from_utf8(bytes).ok());
-        let url = ServerStatus::decode(&resource.status).url?;
-        Some(RegistryApi { url, token, certificate: stored.remove(CERTIFICATE_FILE) })
+        let stored = references::stored(names.credentials(), &Inquiry::new(world));
+        Some(RegistryApi::new(ServerStatus::decode(&resource.status).url?, &stored))
+    }
+
+    fn new(url: String, credentials: &Entries) -> RegistryApi {
+        let text = |name: &str| credentials.get(name).map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+        let trust = text(CA_FILE).map(Trust::Authorities).or_else(|| text(CERTIFICATE_FILE).map(Trust::Pinned));
+        RegistryApi { url, token: text(TOKEN_FILE), trust }
     }
 
     /// Returns the facts with which the web console reaches the registry.
     pub fn publication(&self, resource: &ServerResource) -> Publication {
-        let certificate = self.certificate.as_ref().map(|pem| String::from_utf8_lossy(pem).into_owned());
-        let all = [("url", Some(self.url.clone())), ("token", self.token.clone()), ("certificate", certificate)];
-        let properties = all.into_iter().filter_map(|(key, value)| Some((format!("registry.{key}"), value?))).collect();
+        let mut all = vec![("url", self.url.as_str())];
+        all.extend(self.token.as_deref().map(|token| ("token", token)));
+        match &self.trust {
+            Some(Trust::Pinned(pem)) => all.push(("certificate", pem)),
+            Some(Trust::Authorities(pem)) => {
+                all.extend([("ssl.truststore.type", "PEM"), ("ssl.truststore.certificates", pem)]);
+            }
+            None => {}
+        }
+        let properties = all.into_iter().map(|(key, value)| (format!("registry.{key}"), value.to_owned())).collect();
         Publication { uid: resource.metadata.uid.clone().unwrap_or_default(), properties, ..Publication::default() }
     }
 }
@@ -217,10 +239,9 @@ fn decide(
     }
     let is_up = roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
     let is_served = is_up && !must_stop && !servers.is_bridge();
-    let certificate = configuration.credentials.get(CERTIFICATE_FILE).cloned();
     let planned = ServersPlan {
         processes: render::processes(servers, &configuration, &template, started, &world.platform),
-        api: is_served.then(|| RegistryApi { url: status::url(servers, world), token, certificate }),
+        api: is_served.then(|| RegistryApi::new(status::url(servers, world), &configuration.credentials)),
         plan: Plan { objects, actions, waits, ..Plan::default() },
     };
     (planned, status::trouble_of_pods(servers, &template, world, inputs.now))
@@ -256,10 +277,7 @@ fn token(inputs: &Inputs<'_>, servers: &Servers, inquiry: &Inquiry<'_>, findings
         return None;
     }
     // Old servers without a login may still have slot 0.
-    let own = servers.names();
-    let slots = slot::template(own, inquiry.world).map(|template| Slot::of_pod(own, template));
-    let mut slots = slots.into_iter().chain([Slot::default()]);
-    let stored = slots.find_map(|slot| references::stored(slot.secret(own).name, inquiry).remove(TOKEN_FILE));
+    let stored = slot::credentials(servers.names(), inquiry).find_map(|mut stored| stored.remove(TOKEN_FILE));
     let stored = stored.and_then(|bytes| String::from_utf8(bytes).ok()).filter(|token| !token.is_empty());
     let refuse = |error| {
         let message = format!("spec.http.authentication: no token for the operator could be generated: {error}");

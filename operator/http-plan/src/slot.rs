@@ -5,10 +5,12 @@
 //! server uses it. A process on a machine has its own files, so there is only slot 0 there.
 
 use ottla_connect_plan::names::Names;
+use ottla_connect_plan::references::{self, Entries};
 use ottla_connect_plan::roll;
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{Object, ObjectKey, ObjectKind, names};
 use ottla_plan::World;
+use ottla_plan::question::Inquiry;
 use serde_json::Value;
 
 /// One pair of a ConfigMap and a Secret.
@@ -98,6 +100,13 @@ impl Slot {
 /// Returns the pod template of the Deployment.
 pub(crate) fn template<'a>(names: Names<'_>, world: &'a World) -> Option<&'a Value> {
     world.named(ObjectKind::Deployment, &names.component()).map(|deployment| &deployment["spec"]["template"])
+}
+
+/// Returns the stored credentials of the Deployment's slot, and then those of slot 0.
+pub(crate) fn credentials<'a>(names: Names<'a>, inquiry: &'a Inquiry<'_>) -> impl Iterator<Item = Entries> {
+    inquiry.object(&ObjectKind::Deployment.named(names.component()));
+    let current = template(names, inquiry.world).map(|template| Slot::of_pod(names, template));
+    current.into_iter().chain([Slot::default()]).map(move |slot| references::stored(slot.secret(names).name, inquiry))
 }
 
 /// Returns the pods that have not ended.

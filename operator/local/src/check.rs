@@ -144,9 +144,18 @@ impl Checker<'_> {
         let (home, others, settings) = (resource.namespace(), &Vec::from_iter(&self.manifests.servers), self.settings);
         let kafka = self.place_of(home, kafka_of(resource)).map(|place| self.kafkas[place].clone());
         let make = |world: &World| {
-            let (kafka, password) = (kafka.as_ref(), random_password);
-            plan_servers(&ottla_http_plan::Inputs { resource, others, kafka, world, settings, now: now(), password })
-                .plan
+            let (kafka, password, key) = (kafka.as_ref(), random_password, || Ok(PrivateKey::fixed_sample()));
+            plan_servers(&ottla_http_plan::Inputs {
+                resource,
+                others,
+                kafka,
+                world,
+                settings,
+                now: now(),
+                password,
+                key,
+            })
+            .plan
         };
         let mut world = self.world(home).clone();
         for user in self.manifests.users.iter().filter(|user| user.namespace() == home) {

@@ -80,11 +80,38 @@ impl Signer<'_> {
     /// # Errors
     /// When the library cannot sign it.
     pub fn issue(&self, wanted: &Wanted, key: PrivateKey, term: Term, now: Timestamp) -> Result<Identity, CryptoError> {
+        let usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+        self.issue_for(usages, wanted, key, term, now)
+    }
+
+    /// Issues a server-only certificate. Nodes refuse it from a client, so its holder cannot use their internal
+    /// listeners.
+    ///
+    /// # Errors
+    /// When the library cannot sign it.
+    pub fn issue_to_server(
+        &self,
+        wanted: &Wanted,
+        key: PrivateKey,
+        term: Term,
+        now: Timestamp,
+    ) -> Result<Identity, CryptoError> {
+        self.issue_for(vec![ExtendedKeyUsagePurpose::ServerAuth], wanted, key, term, now)
+    }
+
+    fn issue_for(
+        &self,
+        usages: Vec<ExtendedKeyUsagePurpose>,
+        wanted: &Wanted,
+        key: PrivateKey,
+        term: Term,
+        now: Timestamp,
+    ) -> Result<Identity, CryptoError> {
         let mut params = params(&wanted.common_name, Some(ORGANIZATION), &key, term, now);
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         // RFC 8813 forbids this usage for elliptic keys.
         params.key_usages.extend(key.is_rsa().then_some(KeyUsagePurpose::KeyEncipherment));
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+        params.extended_key_usages = usages;
         let names = wanted.names.iter().map(|name| match name {
             Name::Dns(name) => Ok(SanType::DnsName(name.as_str().try_into()?)),
             Name::Address(address) => Ok(SanType::IpAddress(*address)),

@@ -68,6 +68,14 @@ impl Role {
 }
 
 impl Authority {
+    /// Derives the phase from the Secrets, for a reader that does not see the pods. The previous key is stored for as long
+    /// as some pod does not trust the new one.
+    #[must_use]
+    pub fn without_pods(mut self) -> Authority {
+        self.pods = Vec::from_iter(self.previous_key.is_some().then(Carried::default));
+        self
+    }
+
     /// Returns the current phase of a replacement or renewal.
     pub fn phase(&self) -> Phase {
         if self.pods.iter().any(|pod| !self.is_trusted_by(pod)) {

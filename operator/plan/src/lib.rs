@@ -76,6 +76,7 @@ pub use plan::{Action, Plan, Wait};
 pub use progress::{Failure, Progress};
 pub use question::{Answer, Question};
 pub use render::{Liveness, NodeState, WantedNode, WantedVolume};
+pub use rules::certificates::cluster_ca::ClusterCa;
 pub use settings::Settings;
 pub use status::REFUSED;
 pub use world::World;

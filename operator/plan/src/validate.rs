@@ -7,7 +7,7 @@
 //! The public items read the sections that other kinds have too.
 
 pub mod annotations;
-mod authority;
+pub(crate) mod authority;
 mod authorization;
 mod config;
 mod configured;

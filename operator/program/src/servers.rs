@@ -17,6 +17,7 @@ use ottla_crds::Kind;
 use ottla_crds::raw::{Kafka, ServerResource};
 use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, plan_servers};
 use ottla_model::console::Publishing;
+use ottla_pki::{KeySize, PrivateKey};
 use ottla_plan::World;
 use ottla_plan::question::ROUNDS_MAX;
 use tokio::time::Instant;
@@ -157,6 +158,7 @@ impl<'a> Servers<'a> {
     /// Plans and answers questions until none is open.
     async fn answered_plan(&self, resource: &ServerResource, world: &mut World) -> Result<ServersPlan, Error> {
         let (context, password) = (self.context, ottla_pki::random_password);
+        let key = || PrivateKey::generate(KeySize::Elliptic);
         let kafkas: Api<Kafka> = Api::namespaced(context.client.clone(), resource.namespace());
         let kafka = match kafka_of(resource) {
             Some(name) => kafkas.get_opt(name).await.attempt(|| format!("read Kafka {name}"))?,
@@ -169,7 +171,7 @@ impl<'a> Servers<'a> {
         let others = &Vec::from_iter(&registries);
         for _ in 0..ROUNDS_MAX {
             let (kafka, settings) = (kafka.as_ref(), &context.settings.plan);
-            let plan = plan_servers(&Inputs { resource, others, kafka, world, settings, now: now(), password });
+            let plan = plan_servers(&Inputs { resource, others, kafka, world, settings, now: now(), password, key });
             if plan.plan.questions.is_empty() {
                 return Ok(plan);
             }

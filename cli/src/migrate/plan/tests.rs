@@ -108,7 +108,7 @@ fn the_manifests_for_every_login_are_valid_and_have_no_secret() {
         survey.registries = Some(["old", "new"].map(|host| RegistryAccess {
             url: format!("https://{host}.invalid"),
             user_info: Some("a:hunter2".to_owned()),
-            token: None,
+            local: None,
             certificates: None,
         }));
         let (resources, findings) = planned(&survey, options);

@@ -24,11 +24,11 @@ fn own_login(kind: &str) -> Value {
     }
 }
 
-fn https() -> Value {
+pub(crate) fn https() -> Value {
     json!({"tls": {"certificateAndKey": {"secretName": "server", "certificate": "tls.crt", "key": "tls.key"}}})
 }
 
-fn machine(host: &str) -> Platform {
+pub(crate) fn machine(host: &str) -> Platform {
     Platform::Machine(Machine { host: host.parse().unwrap(), folder: "/state".to_owned(), ports: [].into() })
 }
 
@@ -67,23 +67,18 @@ fn a_registry_demands_a_login_unless_its_kafka_lets_everybody_do_everything() {
         (&["oauth"], true, json!({"http": https(), "authentication": own_login("oauth")}), "bearer"),
         (&["tls", "oauth"], true, json!({"http": https()}), "bearer"),
         (&["tls"], true, json!({"http": https()}), "token"),
-        (&[SCRAM], true, json!({}), "token"),
+        (&[SCRAM], true, json!({}), "basic"),
     ] {
         assert_eq!(demand(with_kafka(listeners, true, has_acls), spec), expected, "{listeners:?}");
     }
     for (pointer, field, value, has_acls, expected) in [
         ("/kafka/authorization", "superUsers", json!(["ANONYMOUS"]), true, "nothing"),
-        ("/kafka/listeners/0", "networkPolicyPeers", json!([{"podSelector": {}}]), false, "token"),
+        ("/kafka/listeners/0", "networkPolicyPeers", json!([{"podSelector": {}}]), false, "basic"),
         ("/kafka/listeners/1", "tls", json!(false), true, "basic"),
     ] {
         let mut namespace = with_kafka(&["none", SCRAM], true, has_acls);
         namespace.kafka.as_mut().unwrap().spec.json_mut().pointer_mut(pointer).unwrap()[field] = value;
         assert_eq!(demand(namespace, json!({})), expected, "{field}");
-    }
-    for (host, expected) in [("127.0.0.1", "basic"), ("192.0.2.1", "token")] {
-        let mut namespace = with_kafka(&[SCRAM], true, true);
-        namespace.world.platform = machine(host);
-        assert_eq!(demand(namespace, json!({})), expected, "{host}");
     }
 }
 

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 mod callers;
+mod certificates;
 mod golden;
 mod laws;
 mod registries;

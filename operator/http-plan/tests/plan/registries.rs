@@ -6,6 +6,7 @@ use ottla_model::ObjectKind;
 use ottla_pki::{Authority, PrivateKey, Renewal, Role, Secret, Term, Wanted};
 use serde_json::{Value, json};
 
+use crate::certificates::renew_ca;
 use crate::support::{CERTIFICATE, NOW, Namespace, assert_state, ready, resource};
 
 /// Returns a namespace with a Kafka. Each listener is named after its type of authentication, and all but `none` use TLS.
@@ -24,7 +25,9 @@ pub(crate) fn with_kafka(listeners: &[&str], has_users: bool, has_acls: bool) ->
         json!({"kafka": {"listeners": declared, "authorization": acls}, "entityOperator": {"userOperator": users}});
     let mut kafka = Kafka::new("streams", "c", spec);
     kafka.status = json!({"listeners": open}).into();
-    Namespace { kafka: Some(kafka), ..Namespace::new() }
+    let mut namespace = Namespace { kafka: Some(kafka), ..Namespace::new() };
+    renew_ca(&mut namespace, &Renewal::Create);
+    namespace
 }
 
 /// Reconciles a registry, and acts as the user controller. Returns the properties of its servers.
@@ -327,7 +330,7 @@ fn a_listeners_own_certificate_fits_if_it_names_the_bootstrap_host_and_has_its_i
         kafka.status.json_mut()["listeners"][0] =
             json!({"name": "scr", "bootstrapServers": "c.streams.svc:9092", "certificates": [chain]});
         let properties = start(&mut namespace, &mut resource(Kind::SchemaRegistry, json!({})));
-        assert_eq!(properties.contains("servers=c.streams.svc:9092"), fits, "{name} {has_issuer}");
+        assert_eq!(properties.contains("kafkastore.bootstrap.servers=c.streams.svc:9092"), fits, "{name} {has_issuer}");
     }
 }
 

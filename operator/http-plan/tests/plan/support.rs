@@ -20,6 +20,7 @@ pub(crate) struct Namespace {
     pub(crate) world: World,
     pub(crate) kafka: Option<Kafka>,
     pub(crate) other: Option<ServerResource>,
+    pub(crate) now: Timestamp,
 }
 
 /// Returns a resource named `my`. A registry has the label of the cluster `c`.
@@ -41,7 +42,7 @@ pub(crate) fn assert_state(status: &Value, expected: &str, part: &str) {
 impl Namespace {
     /// Returns a namespace with the Secrets and ConfigMaps that the test manifests name.
     pub(crate) fn new() -> Namespace {
-        let mut namespace = Namespace { world: World::default(), kafka: None, other: None };
+        let mut namespace = Namespace { world: World::default(), kafka: None, other: None, now: NOW };
         namespace.secret("my-cluster-cluster-ca-cert", &[("ca.crt", CERTIFICATE)]);
         namespace.secret("my-user", &[("user.crt", CERTIFICATE), ("user.key", "key"), ("password", "first")]);
         namespace.secret("server", &[("tls.crt", CERTIFICATE), ("tls.key", "key")]);
@@ -65,8 +66,16 @@ impl Namespace {
         let password = if resource.name() == "my" { ottla_pki::random_password } else { || Ok("fixed".to_owned()) };
         let others = &Vec::from_iter(&self.other);
         for _ in 0..ROUNDS_MAX {
-            let planned =
-                plan_servers(&Inputs { resource, others, kafka, world: &world, settings, now: NOW, password });
+            let planned = plan_servers(&Inputs {
+                resource,
+                others,
+                kafka,
+                world: &world,
+                settings,
+                now: self.now,
+                password,
+                key: ottla_pki::PrivateKey::sample,
+            });
             if planned.plan.questions.is_empty() {
                 return planned;
             }

@@ -10,6 +10,7 @@ use ottla_crds::raw::{KafkaUser, SchemaResource, ServerResource};
 use ottla_crds::{Kind, Part};
 use ottla_http_plan::{Inputs, RegistryApi, ServersPlan, kafka_of, management_port, plan_servers, schema};
 use ottla_model::{Object, ObjectKind};
+use ottla_pki::{KeySize, PrivateKey};
 use ottla_plan::platform::Socket;
 use ottla_plan::question::ROUNDS_MAX;
 use serde_json::json;
@@ -77,10 +78,11 @@ impl Supervisor {
         // A management port that the server of another state folder takes would report that server's health as ours.
         let management = management_port(resource.kind, bridge_port);
         let is_internal = move |socket: &Socket| socket.port == management;
+        let key = || PrivateKey::generate(KeySize::Elliptic);
         for _ in 0..ROUNDS_MAX {
             let (kafka, settings, password) = (kafka.as_ref(), &self.settings, ottla_pki::random_password);
             let (others, now) = (&Vec::from_iter(&self.manifests.servers), now());
-            let plan = plan_servers(&Inputs { resource, others, kafka, world: &world, settings, now, password });
+            let plan = plan_servers(&Inputs { resource, others, kafka, world: &world, settings, now, password, key });
             if plan.plan.questions.is_empty() {
                 return Ok(plan);
             }

@@ -95,6 +95,20 @@ fn nodes_shake_hands_at_every_step_of_a_key_replacement() {
     judge(&stranger, &last, now).expect_err("nobody told it about the new authority");
 }
 
+#[test]
+fn the_certificate_of_a_server_is_refused_from_a_client() {
+    let (term, key) = (Term::new(365, 30).expect("Strimzi's defaults"), PrivateKey::fixed_sample);
+    let empty = Authority::read(Role::Cluster, &Secret::named("ca-cert"), &Secret::named("ca"), Vec::new());
+    let authority = empty.expect("nothing is in order").execute(&Renewal::Create, term, START, PrivateKey::sample);
+    let authority = authority.expect("it can be created");
+    let (signer, wanted) = (authority.signer(START).expect("it can sign"), wanted(&[HOST]));
+    let [node, server] =
+        [signer.issue(&wanted, key(), term, START), signer.issue_to_server(&wanted, key(), term, START)]
+            .map(|issued| Node { identity: issued.expect("it can be signed"), truststore: authority.truststore() });
+    handshake(&node, &server, START).expect("it serves");
+    handshake(&server, &node, START).expect_err("it is not for clients");
+}
+
 /// Returns the truststore of a client that was given only the first authority.
 fn issuer_of(node: &Node) -> String {
     let all = Certificate::read_all(node.truststore.as_bytes()).expect("certificates");

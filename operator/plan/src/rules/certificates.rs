@@ -8,10 +8,12 @@
 //!
 //! `issue` creates node certificates, or requests them through `cert_manager`. `own` copies user-provided certificates.
 //! `algorithm` chooses between RSA and ECDSA. `loaded` asks nodes which certificates they have loaded, which ends each
-//! step of a renewal. `isolation` encrypts each node's key for its pod.
+//! step of a renewal. `isolation` encrypts each node's key for its pod. `cluster_ca` lends the CA to the plans of other
+//! resources.
 
 mod algorithm;
 pub(crate) mod cert_manager;
+pub(crate) mod cluster_ca;
 mod copied;
 mod isolation;
 mod issue;

@@ -17,7 +17,7 @@ const VALIDITY_DAYS: u32 = 365;
 const RENEWAL_DAYS: u32 = 30;
 
 /// Reads `clusterCa` or `clientsCa`.
-pub(super) fn read(place: &Place<'_>, findings: &mut Findings) -> Authority {
+pub(crate) fn read(place: &Place<'_>, findings: &mut Findings) -> Authority {
     let place = place.enter();
     let days = |name: &str, default: u32| match place.field(name).whole() {
         // A value that overflows is too large anyway.
@@ -110,7 +110,7 @@ pub(super) fn isolates_keys(pass: &Pass<'_>, release: &Release, findings: &mut F
 }
 
 /// Reads `maintenanceTimeWindows`. An invalid window never opens, as in Strimzi, but here the user gets a warning.
-pub(super) fn maintenance(place: &Place<'_>, findings: &mut Findings) -> Vec<Window> {
+pub(crate) fn maintenance(place: &Place<'_>, findings: &mut Findings) -> Vec<Window> {
     let read = |element: Place<'_>| {
         let text = element.text()?;
         Some(Window::read(text).unwrap_or_else(|error| {

@@ -139,7 +139,7 @@ mod tests {
         resources.on_news(&source, News::Event(Box::new(Event::Apply(serde_json::from_value(schema).unwrap()))));
         let (context, id) = (server.context(), reference(Kind::SchemaRegistry, NAMESPACE, "r"));
         let servers = Servers::new(&context, Default::default(), Arc::new(Mutex::new(resources)));
-        let api = RegistryApi { url: server.url(), token: None, certificate: None };
+        let api = RegistryApi { url: server.url(), token: None, trust: None };
         servers.apis.borrow_mut().insert(id.clone(), Some(api));
         let pass = async || {
             let delay = Box::pin(servers.reconcile_schemas(&id)).await.unwrap();
