@@ -27,7 +27,7 @@ use ottla_client::relay::{FetchLimits, Found, Link, Position, Relay, Route};
 use ottla_client::{ClientError, Isolation};
 use ottla_mirroring::client::{self, Role};
 use ottla_mirroring::kind::assigned_partitions;
-use ottla_mirroring::offsets::{self, Stored};
+use ottla_mirroring::offsets;
 use ottla_mirroring::settings::{ACCEPT_MISSED, codec};
 use ottla_records::{Codec, Decompressor};
 use ottla_vocabulary::{NodeId, Offset};
@@ -135,13 +135,11 @@ impl<'a> Mirror<'a> {
         let alias = &context.settings.policy.source;
         let stored: BTreeMap<_, _> = stored
             .iter()
-            .filter_map(|(partition, offset)| {
-                Some((offsets::partition_name(alias, partition)?, offsets::stored(offset)))
-            })
+            .filter_map(|(partition, offset)| Some((offsets::partition_name(alias, partition)?, offset)))
             .collect();
         let partitions = assigned_partitions(&context.config)?.into_iter().map(|name| {
-            let stored = stored.get(&name).copied().unwrap_or(Stored::Nothing);
-            Partition::new(context, name, stored)
+            let offset = stored.get(&name).copied();
+            Partition::new(context, name, offset)
         });
         let (source, target) = (context.endpoint(Role::SourceConsumer)?, context.endpoint(Role::Writer)?);
         let (results, recovered) = mpsc::unbounded_channel();

@@ -12,7 +12,7 @@ mod copies;
 mod receipt;
 mod walk;
 
-use ottla_vocabulary::{Offset, ProducerId};
+use ottla_vocabulary::{Offset, ProducerId, TopicId};
 
 use crate::identical::IMPORT;
 use crate::kind::PartitionName;
@@ -89,6 +89,17 @@ pub fn decide_first_start(
         Stored::Position(_) | Stored::Cursor(_) => return Ok(None),
     };
     Ok(Some(begin_run(position, logs.target_end.0, logs, producer).after_gap(Offset::ZERO)))
+}
+
+/// Returns the first source offset that a partition without a stored position should have copied, if any is known. That is
+/// the first original since this mirror has `awaited` the topic's first record, or since the opposite mirror has started.
+/// Otherwise the copy is new, and starts wherever its source does.
+pub fn first_due(awaited: Option<TopicId>, ids: TopicIds, copies: Option<&Copies>) -> Option<Offset> {
+    let is_awaited = awaited.is_some_and(|topic| is_same_topic(topic, ids.source));
+    match copies {
+        Some(copies) if copies.began_empty || !is_awaited => Some(copies.first_original),
+        _ => is_awaited.then_some(Offset::ZERO),
+    }
 }
 
 /// Moves a cursor's end of the target past the originals whose copies precede its next record in the source. No earlier task

@@ -21,6 +21,8 @@ const AUDIT: &str = "ottlaAudit";
 const EXAMINED: &str = "ottlaExamined";
 /// The field that holds [`Cursor::missed`].
 const MISSED: &str = "ottlaMissed";
+/// The field of an entry without a cursor that holds the id of the source topic. See [`awaiting_offset`].
+const AWAITED: &str = "ottlaAwaited";
 /// The first word of an encoded cursor.
 const VERSION: &str = "1";
 
@@ -89,6 +91,17 @@ pub fn source_offset(cursor: &Cursor) -> Value {
     offset
 }
 
+/// Returns Connect's source offset for a partition that waits for the first record of a source topic, and has no cursor.
+/// A failback decides where it starts only when that record arrives, so this entry counts as [`Stored::Nothing`].
+pub fn awaiting_offset(topic: TopicId) -> Value {
+    json!({"offset": -1, AWAITED: topic.to_string()})
+}
+
+/// Returns the source topic of an [`awaiting_offset`].
+pub fn awaited_topic(offset: &Value) -> Option<TopicId> {
+    offset[AWAITED].as_str()?.parse().ok().map(TopicId)
+}
+
 /// Interprets Connect's source offset. A cursor is ignored if a user has changed the offset next to it.
 pub fn stored(offset: &Value) -> Stored {
     let Some(position) = offset["offset"].as_i64().map(|last| Offset(last.saturating_add(1))) else {
@@ -132,7 +145,9 @@ pub fn validate(kind: Kind, partition: &Value, offset: Option<&Value>) -> Result
     match (kind, offset["offset"].as_i64()) {
         (Kind::Source, Some(0..)) | (_, Some(0)) => Ok(()),
         // The listed entry of an empty partition may be sent back.
-        (Kind::Source, Some(-1)) if matches!(stored(offset), Stored::Cursor(_)) => Ok(()),
+        (Kind::Source, Some(-1)) if matches!(stored(offset), Stored::Cursor(_)) || awaited_topic(offset).is_some() => {
+            Ok(())
+        }
         (Kind::Source, _) => {
             Err(format!("source offset {offset} must have a non-negative integer under the key 'offset'"))
         }

@@ -3,6 +3,8 @@
 //! A retriable error repeats the request after the leaders have been looked up. Anything else discards the queue and
 //! sends the partition through recovery, so that a problem in one partition holds no memory that the others need.
 
+mod saving;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -13,19 +15,18 @@ use ottla_mirroring::PartitionName;
 use ottla_mirroring::batches::CopyError;
 use ottla_mirroring::copier::{Copier, Snapshot};
 use ottla_mirroring::failback::{Copies, Lookout};
-use ottla_mirroring::formats::OffsetSync;
 use ottla_mirroring::missed::Missed;
-use ottla_mirroring::offsets::Stored;
+use ottla_mirroring::offsets::{self, Stored};
 use ottla_mirroring::progress::{Cursor, Progress};
 use ottla_mirroring::runs::TopicIds;
 use ottla_records::{BatchError, Codec, Decompressor};
-use ottla_vocabulary::{LeaderEpoch, Offset};
+use ottla_vocabulary::{LeaderEpoch, Offset, TopicId};
+use serde_json::Value;
 use tokio::time::Instant;
 
 use super::audit::{Audit, Schedule, reach};
 use super::meters::Meters;
 use super::recover::{Reason, Request};
-use super::save::Unsaved;
 use super::screen::Fetching;
 use super::side::Side;
 use super::survey::Subject;
@@ -51,6 +52,8 @@ pub(super) struct Partition {
     session: u64,
     /// The cursor in Connect's offset topic.
     saved: Option<Cursor>,
+    /// The source topic whose first record this task or an earlier one has waited for, without a stored position.
+    awaited: Option<TopicId>,
     /// Snapshots of earlier copiers, with their sessions.
     unsaved: Vec<(u64, Snapshot)>,
     /// The leader epoch of the last batch that was fetched.
@@ -75,7 +78,9 @@ enum State {
 }
 
 impl Partition {
-    pub(super) fn new(context: &Context, name: PartitionName, stored: Stored) -> Partition {
+    /// Starts from the partition's entry in Connect's offset topic, if it has one.
+    pub(super) fn new(context: &Context, name: PartitionName, offset: Option<&Value>) -> Partition {
+        let stored = offset.map_or(Stored::Nothing, offsets::stored);
         let target = (context.settings.policy.remote_topic(&name.0), name.1);
         let meters = Meters::new(context, &name, &target.0);
         Partition {
@@ -85,6 +90,7 @@ impl Partition {
             state: State::Waiting(stored, Reason::Uncertain, Instant::now()),
             session: 0,
             saved: if let Stored::Cursor(cursor) = stored { Some(cursor) } else { None },
+            awaited: offset.and_then(offsets::awaited_topic),
             unsaved: Vec::new(),
             last_epoch: LeaderEpoch::NONE,
             recoveries: 0,
@@ -382,7 +388,13 @@ impl Partition {
     pub(super) fn begin_recovery(&mut self) -> Request {
         let State::Waiting(stored, reason, _) = self.state else { unreachable!("the partition has a recovery time") };
         self.state = State::Recovering(stored, reason);
-        Request { source: self.source.name.clone(), target: self.target.name.clone(), stored, reason }
+        Request {
+            source: self.source.name.clone(),
+            target: self.target.name.clone(),
+            stored,
+            awaited: self.awaited,
+            reason,
+        }
     }
 
     pub(super) fn on_recovered(&mut self, context: &Context, result: Result<Progress, Failure>, codec: Option<Codec>) {
@@ -391,6 +403,9 @@ impl Partition {
             Ok(mut progress) => {
                 progress.settle_missed(stored, |missed| context.settings.accepts(&self.source.name, missed));
                 self.missed = progress.cursor().missed;
+                if stored == Stored::Nothing && progress.cursor().position == Offset::ZERO {
+                    self.awaited = Some(progress.cursor().ids.source);
+                }
                 self.source.resolve(context);
                 self.session += 1;
                 let start = if context.settings.keeps_offsets { Copier::identical } else { Copier::new };
@@ -460,36 +475,5 @@ impl Partition {
         {
             copier.on_audited();
         }
-    }
-
-    pub(super) fn needs_save(&self) -> bool {
-        self.copier().is_some_and(Copier::needs_save)
-    }
-
-    /// Returns the snapshots to save, in order. `index` identifies the partition in its task.
-    pub(super) fn take_unsaved(&mut self, index: usize) -> Vec<Unsaved> {
-        if let State::Copying(copier) = &mut self.state {
-            self.unsaved.extend(copier.snapshot().map(|snapshot| (self.session, snapshot)));
-        }
-        let (source, target) = (&self.source.name, &self.target.name);
-        let unsaved =
-            |(session, snapshot)| Unsaved { index, session, source: source.clone(), target: target.clone(), snapshot };
-        self.unsaved.drain(..).map(unsaved).collect()
-    }
-
-    pub(super) fn on_saved(&mut self, saved: &Unsaved) {
-        self.saved = saved.snapshot.cursor.or(self.saved);
-        if let State::Copying(copier) = &mut self.state
-            && saved.session == self.session
-        {
-            copier.on_saved(&saved.snapshot);
-        }
-    }
-
-    /// Returns the offset syncs to write, each with whether it is for the latest record rather than the task's first.
-    pub(super) fn take_syncs(&mut self) -> Vec<(bool, OffsetSync)> {
-        let syncs = [false, true].into_iter().zip(std::mem::take(&mut self.syncs));
-        let sync = |(source, target)| OffsetSync { partition: self.source.name.clone(), source, target };
-        syncs.filter_map(|(is_latest, offsets)| Some((is_latest, sync(offsets?)))).collect()
     }
 }

@@ -15,7 +15,7 @@ use ottla_client::{Answers, ClientError, ConfigEntry, Edge, ErrorCode, Isolation
 use ottla_mirroring::PartitionName;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::copier::UNSAVED_RECORDS_MAX;
-use ottla_mirroring::failback::Copies;
+use ottla_mirroring::failback::{Copies, first_due};
 use ottla_mirroring::identical::{Excerpt, Obstacle, Standing, decide_start};
 use ottla_mirroring::offsets::Stored;
 use ottla_mirroring::progress::{Cursor, Progress};
@@ -24,7 +24,7 @@ use ottla_mirroring::recovery::{
 };
 use ottla_mirroring::runs::TopicIds;
 use ottla_mirroring::translation::Pages;
-use ottla_vocabulary::{Offset, ProducerId};
+use ottla_vocabulary::{Offset, ProducerId, TopicId};
 use tokio::time::Instant;
 
 use super::isolation;
@@ -64,6 +64,8 @@ pub(super) struct Request {
     pub(super) source: PartitionName,
     pub(super) target: PartitionName,
     pub(super) stored: Stored,
+    /// The source topic whose first record a task has waited for.
+    pub(super) awaited: Option<TopicId>,
     pub(super) reason: Reason,
 }
 
@@ -233,10 +235,20 @@ impl Recoverer {
         let logs = Logs { ids, source_start, initial: None, target_end };
         let located = Located { routes: (source, target), logs, source_end, reading, writing };
         self.check_filled(request, &located, facts)?;
-        match self.opposite.clone() {
-            Some(opposite) => Box::pin(self.resume_beside(&opposite, request, (&located, facts))).await,
-            None => self.resume(request, &located, facts).await,
+        let mut progress = match self.opposite.clone() {
+            Some(opposite) => Box::pin(self.resume_beside(&opposite, request, (&located, facts))).await?,
+            None => self.resume(request, &located, facts).await?,
+        };
+        // With identical offsets, the end of a target that has records already shows what is missing.
+        let has_own_check = self.context.settings.keeps_offsets && Offset::ZERO < target_end;
+        let copies = facts.copies.get(&request.source).and_then(|copies| copies.as_ref().ok());
+        if request.stored == Stored::Nothing
+            && !has_own_check
+            && let Some(first) = first_due(request.awaited, ids, copies)
+        {
+            progress.miss(first..source_start);
         }
+        Ok(progress)
     }
 
     /// Finds where a partition continues after this mirror's own records.

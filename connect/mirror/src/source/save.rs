@@ -11,7 +11,8 @@ use ottla_mirroring::client::Role;
 use ottla_mirroring::copier::Snapshot;
 use ottla_mirroring::failback::Claim;
 use ottla_mirroring::formats::{KeyValue, OffsetSync};
-use ottla_mirroring::offsets::{source_offset, source_partition};
+use ottla_mirroring::offsets::{awaiting_offset, source_offset, source_partition};
+use ottla_vocabulary::TopicId;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -35,6 +36,8 @@ pub(super) struct Unsaved {
     pub(super) source: PartitionName,
     pub(super) target: PartitionName,
     pub(super) snapshot: Snapshot,
+    /// The source topic whose first record is awaited, unless a cursor has been saved.
+    pub(super) awaited: Option<TopicId>,
 }
 
 /// Writes snapshots.
@@ -142,10 +145,12 @@ impl Saver {
 
     async fn commit(&self, unsaved: &[Unsaved]) -> Result<(), Failure> {
         let alias = &self.context.settings.policy.source;
-        let latest: BTreeMap<_, _> =
-            unsaved.iter().filter_map(|one| Some((&one.source, one.snapshot.cursor?))).collect();
+        let awaiting = unsaved.iter().filter_map(|one| Some((&one.source, awaiting_offset(one.awaited?))));
+        let cursors = unsaved.iter().filter_map(|one| Some((&one.source, source_offset(&one.snapshot.cursor?))));
+        let mut latest = BTreeMap::new();
+        latest.extend(awaiting.chain(cursors));
         let offsets: Vec<_> =
-            latest.iter().map(|(name, cursor)| (source_partition(alias, name), source_offset(cursor))).collect();
+            latest.into_iter().map(|(name, offset)| (source_partition(alias, name), offset)).collect();
         if offsets.is_empty() {
             return Ok(());
         }

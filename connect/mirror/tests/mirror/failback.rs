@@ -377,6 +377,20 @@ async fn a_group_whose_records_the_old_cluster_has_deleted_is_named() {
 }
 
 #[tokio::test]
+async fn a_first_failback_misses_the_deleted_originals_but_not_the_deleted_copies() {
+    for (start, missed) in [(10, None), (13, Some("orders:0:10-12"))] {
+        let mut pair = unprepared(IDENTITY, "orders").await;
+        pair.turn();
+        write(&pair.source, "orders", 10..15).await;
+        pair.source.admin.delete_records(&at("orders", start)).await.unwrap();
+        let back = mirror(&pair).await;
+        holds(&pair.target, "orders", (0..10).chain(start as usize..15)).await;
+        let problem = back.copying.report.problem().borrow().clone();
+        assert_eq!(problem.as_deref().and_then(|text| text.rsplit(' ').next()), missed, "{problem:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_mirror_that_cannot_find_the_opposite_runs_copies_nothing() {
     let mut pair = Pair::start(&format!("{SETTINGS}\n{IDENTITY}")).await;
     pair.source.create("orders", 1, &[FOREVER]).await;

@@ -85,7 +85,8 @@ async fn purge_and_send(pair: &mut Pair, end: i64, numbers: Range<usize>) {
 
 /// Runs a task until it has saved this source offset, and returns its problem.
 async fn copy_until(pair: &Pair, last: i64) -> Option<String> {
-    let task = pair.task(Kind::Source, pair.connector(Kind::Source).first_task().await);
+    let mut connector = pair.connector(Kind::Source);
+    let task = pair.task(Kind::Source, connector.first_task().await);
     until("the cursor", async || pair.store.offset("orders", 0).filter(|offset| *offset == last)).await;
     let problem = task.report.problem().borrow().clone();
     task.stop().await;
@@ -115,7 +116,8 @@ async fn missed_records_fail_every_task_until_exactly_their_loss_is_accepted() {
 
 #[tokio::test]
 async fn the_first_records_of_a_partition_can_be_missed_too() {
-    for mode in ["", "ottla.identical.offsets=true"] {
+    let identical_failback = "ottla.failback.to=a\nottla.identical.offsets=true";
+    for mode in ["", "ottla.identical.offsets=true", "ottla.failback.to=a", identical_failback] {
         let mut pair = Pair::of(Cluster::ottla().await, Cluster::ottla().await, mode);
         pair.source.create("orders", 1, &[FOREVER]).await;
         assert_eq!(copy_until(&pair, -1).await, None);

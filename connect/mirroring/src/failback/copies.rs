@@ -20,6 +20,8 @@ pub struct Copies {
     pub last: Run,
     /// True if the partition was empty when the opposite mirror began.
     pub began_empty: bool,
+    /// The first offset from the start of the opposite mirror on that has, or will have, the record of another writer.
+    pub(super) first_original: Offset,
     producers: Vec<ProducerId>,
     /// Identifies the latest start of the opposite mirror with identical offsets.
     import: Option<ProducerId>,
@@ -51,6 +53,7 @@ impl Copies {
         let mut mixed = opposite.mixed(partition, ids);
         // The runs may be from a release that did not look for other writers.
         mixed.extend(opposite.holes(partition, ids));
+        let first_original = first_retained(&mixed, start).unwrap_or(last.target_end()).min(last.target_end());
         if 1 < producers.len() && import.is_none() {
             // A mirror whose offsets were altered has started again without looking for other writers.
             mixed.push(start..last.target_end());
@@ -59,6 +62,7 @@ impl Copies {
         Some(Copies {
             last,
             began_empty: start == Offset::ZERO,
+            first_original,
             producers,
             import,
             mixed,
