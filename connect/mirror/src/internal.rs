@@ -112,15 +112,20 @@ impl Writer {
             Some(producer) => producer,
             None => {
                 self.topic.ensure().await?;
-                let connection = self.endpoint.settings.clone();
-                let settings = ProducerSettings { delivery_max: connection.timeout, connection, ..Default::default() };
-                Producer::connect(&self.endpoint.bootstrap, settings).await?
+                producer(&self.endpoint).await?
             }
         };
         producer.send(&self.topic.name, &records).await?;
         self.producer = Some(producer);
         Ok(())
     }
+}
+
+/// Connects a producer that gives up after the timeout of one request.
+pub(crate) async fn producer(endpoint: &Endpoint) -> Result<Producer, ClientError> {
+    let connection = endpoint.settings.clone();
+    let settings = ProducerSettings { delivery_max: connection.timeout, connection, ..Default::default() };
+    Producer::connect(&endpoint.bootstrap, settings).await
 }
 
 /// Returns a record for an internal topic.

@@ -28,6 +28,9 @@ pub use endpoint::{Endpoint, read_endpoint};
 pub use replicas::replication_factor;
 pub use report::{ClientKind, Report, Sample};
 
+/// The worker's key that names Connect's offset topic.
+const OFFSET_TOPIC: &str = "offset.storage.topic";
+
 /// Everything that a worker gives a task.
 #[derive(Debug)]
 pub struct Task {
@@ -110,17 +113,20 @@ impl Context {
         if let Some(error) = ottla_mirroring::validate(kind, config).into_iter().next() {
             return Err(error);
         }
-        let keys = ["config.storage.topic", "offset.storage.topic", "status.storage.topic"];
+        let keys = ["config.storage.topic", OFFSET_TOPIC, "status.storage.topic"];
         let storage_topics = keys.into_iter().filter_map(|key| Some(worker.get(key)?.trim().to_owned())).collect();
         let settings = Settings { storage_topics, ..Settings::parse(config)? };
         Ok(Context { config: config.clone(), worker: worker.clone(), settings, report })
     }
 
+    /// Returns the default id of all clients.
+    fn client_id(&self) -> String {
+        format!("ottla-mirror-{}-{}", self.settings.policy.source, self.settings.policy.target)
+    }
+
     /// Returns how the client with this role reaches its cluster.
     fn endpoint(&self, role: Role) -> Result<Endpoint, SettingError> {
-        let policy = &self.settings.policy;
-        let client_id = format!("ottla-mirror-{}-{}", policy.source, policy.target);
-        let endpoint = read_endpoint(&client::config(role, &self.config, &self.worker), &client_id);
+        let endpoint = read_endpoint(&client::config(role, &self.config, &self.worker), &self.client_id());
         let mut endpoint =
             endpoint.map_err(|error| SettingError::new(format!("{}{}", role.prefix(), error.key), error.message))?;
         endpoint.settings.traffic = self.report.traffic(match role {

@@ -11,7 +11,7 @@ use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceT
 
 use crate::migration::without_fences;
 use crate::settings::Settings;
-pub use ledger::{Ledger, plan_placeholders};
+pub use ledger::{Ledger, Ledgers, plan_placeholders};
 
 /// The operations whose denial keeps a topic secret. Any other denial could lock out the mirror itself, so it is copied from
 /// a prefix or a wildcard only if it limits a copied permission.

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::{Filter, Permission, ResourceType, Rule};
-use ottla_client::ClientError;
 use ottla_client::admin::acls;
-use ottla_mirroring::acls::{Ledger, plan_placeholders, plan_rules};
+use ottla_client::{ClientError, NewRecord};
+use ottla_mirroring::acls::{Ledger, Ledgers, plan_placeholders, plan_rules};
 use ottla_mirroring::client::Role;
 use ottla_vocabulary::TopicId;
 
 use crate::endpoint::LazyAdmin;
-use crate::internal::{Follower, InternalTopic, Writer};
+use crate::internal::{Follower, new_record, producer};
 use crate::report::Failure;
 use crate::rights::{describe, may_allow_everyone};
-use crate::{Context, SettingError};
+use crate::{Context, Endpoint, OFFSET_TOPIC, SettingError, read_endpoint};
 
 /// The number of ACLs in one request, well below a controller's limit of 10,000 records.
 pub(super) const ROUND_RULES_MAX: usize = 1000;
@@ -26,9 +26,13 @@ pub(super) struct AclSync<'a> {
     context: &'a Context,
     source: LazyAdmin,
     target: LazyAdmin,
-    /// The reader of the ledger, until it has been read.
-    reader: Option<Follower<Ledger>>,
-    writer: Writer,
+    /// The worker's own login, which may use its offset topic.
+    worker: Endpoint,
+    offset_topic: String,
+    /// The readers of the offset topic and the runs topic, until the ledger has been read.
+    readers: Option<(Follower<Ledgers>, Follower<Ledger>)>,
+    /// The name of the ledger.
+    name: String,
     ledger: Ledger,
     /// The rules whose entries in the ledger are newer than their records.
     unsaved: BTreeSet<Rule>,
@@ -38,13 +42,21 @@ pub(super) struct AclSync<'a> {
 
 impl<'a> AclSync<'a> {
     pub(super) fn new(context: &'a Context) -> Result<AclSync<'a>, SettingError> {
-        let runs = InternalTopic::runs(context)?;
+        let policy = &context.settings.policy;
+        let worker = read_endpoint(&context.worker, &context.client_id())?;
+        let Some(offset_topic) = context.worker.get(OFFSET_TOPIC).map(|name| name.trim().to_owned()) else {
+            return Err(SettingError::new(OFFSET_TOPIC, "is required; add it to the worker's settings"));
+        };
+        let offsets = Follower::new(offset_topic.clone(), worker.clone(), Ledgers::replay);
+        let runs = Follower::new(policy.runs_topic(), context.endpoint(Role::TargetConsumer)?, Ledger::replay_runs);
         Ok(AclSync {
             context,
             source: LazyAdmin::new(context.endpoint(Role::SourceAdmin)?),
             target: LazyAdmin::new(context.endpoint(Role::TargetAdmin)?),
-            reader: Some(Follower::new(runs.name.clone(), context.endpoint(Role::TargetConsumer)?, Ledger::replay)),
-            writer: Writer::new(runs, context.endpoint(Role::Writer)?),
+            worker,
+            offset_topic,
+            readers: Some((offsets, runs)),
+            name: Ledger::name(policy),
             ledger: Ledger::default(),
             unsaved: BTreeSet::new(),
             planned: BTreeSet::new(),
@@ -67,10 +79,8 @@ impl<'a> AclSync<'a> {
         if if_open != planned && may_allow_everyone(self.target.get().await?).await? {
             planned = if_open;
         }
-        let created = self.create(&(&planned - &present)).await;
-        if created.is_ok() {
-            present.extend(planned.iter().cloned());
-        }
+        let missing = &planned - &present;
+        let denied = self.create(&missing, Permission::Deny).await;
         self.load().await?;
         for rule in planned.iter().filter(|rule| rule.permission == Permission::Allow) {
             // A rule can be older than its topic.
@@ -79,6 +89,10 @@ impl<'a> AclSync<'a> {
             if known != Some(source) {
                 self.note(rule, Some(source));
             }
+        }
+        let created = if denied.is_ok() { self.permit(&missing).await } else { denied };
+        if created.is_ok() {
+            present.extend(missing);
         }
         let revoked = match settings.revokes_acls {
             true => self.ledger.plan_deletions(&planned, &sources),
@@ -108,36 +122,42 @@ impl<'a> AclSync<'a> {
     }
 
     /// Writes the changes of the ledger.
-    pub(super) async fn save(&mut self) -> Result<(), Failure> {
-        let records =
-            Vec::from_iter(self.unsaved.iter().map(|rule| Ledger::encode(rule, self.ledger.0.get(rule).copied())));
-        self.writer.write(records).await.map_err(|error| {
-            Failure::of(
-                format_args!("note in topic {} which ACLs the mirror may revoke", self.writer.topic.name),
-                &error,
-            )
-        })?;
+    pub(super) async fn save(&mut self) -> Result<(), ClientError> {
+        if self.unsaved.is_empty() {
+            return Ok(());
+        }
+        let entries =
+            self.unsaved.iter().map(|rule| Ledger::encode(&self.name, rule, self.ledger.0.get(rule).copied()));
+        let records = Vec::from_iter(entries.map(|entry| NewRecord { partition: None, ..new_record(entry) }));
+        Box::pin(async { producer(&self.worker).await?.send(&self.offset_topic, &records).await }).await?;
         self.unsaved.clear();
         Ok(())
     }
 
-    /// Creates denials and then permissions.
-    async fn create(&mut self, rules: &BTreeSet<Rule>) -> Result<(), ClientError> {
-        for permission in [Permission::Deny, Permission::Allow] {
-            let rules = Vec::from_iter(rules.iter().filter(|rule| rule.permission == permission).cloned());
-            for chunk in rules.chunks(ROUND_RULES_MAX) {
-                self.target.get().await?.create_acls(chunk).await?.into_iter().collect::<Result<(), _>>()?;
-            }
+    /// Creates those of the rules that have this kind of permission.
+    async fn create(&mut self, rules: &BTreeSet<Rule>, permission: Permission) -> Result<(), ClientError> {
+        let rules = Vec::from_iter(rules.iter().filter(|rule| rule.permission == permission).cloned());
+        for chunk in rules.chunks(ROUND_RULES_MAX) {
+            self.target.get().await?.create_acls(chunk).await?.into_iter().collect::<Result<(), _>>()?;
         }
         Ok(())
     }
 
+    /// Creates permissions once the ledger is saved, so that a kill leaves none that the next connector would not revoke.
+    async fn permit(&mut self, rules: &BTreeSet<Rule>) -> Result<(), ClientError> {
+        self.save().await?;
+        self.create(rules, Permission::Allow).await
+    }
+
     async fn load(&mut self) -> Result<(), ClientError> {
-        let Some(reader) = &self.reader else { return Ok(()) };
-        let mut stored = Box::pin(reader.read_once()).await?;
-        stored.0.append(&mut self.ledger.0);
-        self.ledger = stored;
-        self.reader = None;
+        let Some((offsets, runs)) = &self.readers else { return Ok(()) };
+        if let Some(stored) = Box::pin(offsets.read_existing()).await?.0.remove(&self.name) {
+            self.ledger = stored;
+        } else {
+            self.ledger = Box::pin(runs.read_once()).await?;
+            self.unsaved.extend(self.ledger.0.keys().cloned());
+        }
+        self.readers = None;
         Ok(())
     }
 

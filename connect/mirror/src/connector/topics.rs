@@ -73,7 +73,7 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
         context.endpoint(Role::SourceConsumer)?,
         Pages::replay,
     );
-    let acls = AclSync::new(context)?;
+    let acls = if context.settings.migrates { None } else { Some(AclSync::new(context)?) };
     let rights = context.settings.migrates.then(|| RightsSync::new(context).map(Mutex::new)).transpose()?;
     let clusters = || Clusters {
         context,
@@ -90,9 +90,10 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
         clusters().refresh(tasks, &known, rights.as_ref()),
         clusters().sync_configs(topics.clone()),
         Box::pin(async {
-            match &rights {
-                Some(rights) => Box::pin(sync_rights(context, rights)).await,
-                None => Box::pin(sync_acls(context, acls, topics.clone())).await,
+            if let Some(rights) = &rights {
+                Box::pin(sync_rights(context, rights)).await;
+            } else if let Some(acls) = acls {
+                Box::pin(sync_acls(context, acls, topics.clone())).await;
             }
         })
     );
@@ -401,7 +402,7 @@ async fn sync_acls(context: &Context, mut acls: AclSync<'_>, mut known: watch::R
             }
         };
         let result = within_timeout(context, synced).await;
-        let saved = acls.save().await;
+        let saved = acls.save().await.map_err(|error| Failure::of("note which ACLs the mirror may revoke", &error));
         context.report.outcome("ACLs", result.and(saved).map_err(Failure::logged));
         // A new topic does not wait for its rules. The sender outlives this activity.
         let _ = tokio::time::timeout(interval, known.changed()).await;

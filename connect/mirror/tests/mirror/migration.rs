@@ -5,22 +5,30 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_client::admin::quotas::user_entity;
 use ottla_client::admin::{acls, configs};
-use ottla_client::{ConfigChange, Effect};
+use ottla_client::{ConfigChange, Effect, NewRecord, Producer};
 use ottla_mirror::Kind;
 use ottla_mirror::rights::{Acls, Rights, extra_permissions, group_configs, openness};
 use ottla_mirroring::migration::{Hold, Stage, fence};
 use ottla_mirroring::settings::{KAFKA_USERS, MIGRATION, REVOKE_ACLS};
 
 use crate::moving::{request, shows};
-use crate::pair::{Cluster, Connector, Pair, until};
+use crate::pair::{Cluster, Connector, OFFSETS, Pair, until};
 use crate::sharing::at;
 
+const RUNS: &str = "mm2-offset-runs.a.internal";
 const SECURED: &str =
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS";
 
 async fn secured() -> Pair {
     let settings = "sync.topic.acls.interval.seconds=1";
-    Pair::of(Cluster::with_property(SECURED).await, Cluster::with_property(SECURED).await, settings)
+    Pair::of(Cluster::with_property(SECURED).await, with_offsets(SECURED).await, settings)
+}
+
+/// Starts a target that has the worker's offset topic.
+async fn with_offsets(property: &str) -> Cluster {
+    let mut target = Cluster::with_property(property).await;
+    target.create(OFFSETS, 3, &[("cleanup.policy", "compact")]).await;
+    target
 }
 
 fn rule(pattern_type: PatternType, name: &str, principal: &str, permission: Permission) -> Rule {
@@ -82,7 +90,7 @@ async fn a_revoked_permission_leaves_the_target_whoever_has_created_it_and_a_den
     has_users(&mut pair.target, &["ann", "bob", "eve", "joe", "kim"]).await;
     pair.source.admin.delete_acls(&[acls::exactly(&reader("pay", "eve"))]).await.unwrap();
     has_users(&mut pair.target, &["ann", "bob", "joe", "kim"]).await;
-    let ledger = async || pair.target.read("mm2-offset-runs.a.internal", 1).await.filter(|all| 4 <= all[0].len());
+    let ledger = async || pair.target.read(OFFSETS, 3).await.filter(|all| 4 <= all.concat().len());
     until("three permissions and a revocation", ledger).await;
 
     drop(connector);
@@ -90,6 +98,36 @@ async fn a_revoked_permission_leaves_the_target_whoever_has_created_it_and_a_den
     pair.target.admin.create_acls(&[reader("a.pay", "eve")]).await.unwrap();
     let _connector = pair.connector(Kind::Source);
     has_users(&mut pair.target, &["eve", "joe", "kim"]).await;
+}
+
+#[tokio::test]
+async fn a_mirror_that_cannot_write_its_runs_follows_the_revocations_of_its_downtime() {
+    let mut pair = secured().await;
+    pair.target.create(RUNS, 1, &[("max.message.bytes", "1")]).await;
+    pair.source.create("pay", 1, &[]).await;
+    pair.source.admin.create_acls(&[reader("pay", "ann")]).await.unwrap();
+    let killed = pair.connector(Kind::Source);
+    has_users(&mut pair.target, &["ann"]).await;
+    drop(killed);
+    pair.source.admin.delete_acls(&[acls::ALL]).await.unwrap();
+    pair.source.admin.create_acls(&[reader("pay", "bob")]).await.unwrap();
+    let _connector = pair.connector(Kind::Source);
+    has_users(&mut pair.target, &["bob"]).await;
+}
+
+#[tokio::test]
+async fn a_permission_that_the_runs_topic_of_version_1_0_lists_is_revoked() {
+    let mut pair = secured().await;
+    pair.source.create("pay", 1, &[]).await;
+    pair.target.create(RUNS, 1, &[]).await;
+    let key = b"\xff\xff\x03\x03\0\x05a.pay\0\x08User:ann\0\x01*".to_vec();
+    let id = pair.source.admin.topic("pay").await.unwrap().unwrap().id;
+    let note = NewRecord { key: Some(key), value: Some(id.0.0.to_vec()), ..NewRecord::default() };
+    Producer::connect(&pair.target.bootstrap, Default::default()).await.unwrap().send(RUNS, &[note]).await.unwrap();
+    pair.target.admin.create_acls(&["ann", "joe"].map(|user| reader("a.pay", user))).await.unwrap();
+    has_users(&mut pair.target, &["ann", "joe"]).await;
+    let _connector = pair.connector(Kind::Source);
+    has_users(&mut pair.target, &["joe"]).await;
 }
 
 #[tokio::test]
@@ -112,7 +150,7 @@ async fn a_permission_never_arrives_without_the_denials_that_limit_it() {
 #[tokio::test]
 async fn a_denial_for_a_prefix_is_the_first_rule_of_a_copy_only_if_that_is_closed_anyway() {
     for (is_open, users) in [(true, &["ann"][..]), (false, &["ann", "kim"])] {
-        let target = Cluster::with_property(&format!("{SECURED}\nallow.everyone.if.no.acl.found={is_open}")).await;
+        let target = with_offsets(&format!("{SECURED}\nallow.everyone.if.no.acl.found={is_open}")).await;
         let mut pair = Pair::of(Cluster::with_property(SECURED).await, target, "");
         pair.source.create("hr.pay", 1, &[]).await;
         // Permissions are created last, so this one shows that the denials are complete.

@@ -23,6 +23,9 @@ use crate::gate::Gate;
 /// Long enough for a machine that is busy with other tests.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
+/// The worker's offset topic. Only a connector that syncs ACLs needs it to exist, because tasks get a [`Store`].
+pub(crate) const OFFSETS: &str = "mirror-offsets";
+
 /// The source cluster `a` and the target cluster `b`.
 pub(crate) struct Pair {
     pub(crate) source: Cluster,
@@ -87,7 +90,8 @@ impl Pair {
         );
         let entries = text.lines().filter_map(|line| line.trim().split_once('='));
         let config = entries.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-        let worker = Config::from([("bootstrap.servers".to_owned(), target.bootstrap[0].clone())]);
+        let worker = [("bootstrap.servers", target.bootstrap[0].as_str()), ("offset.storage.topic", OFFSETS)];
+        let worker = Config::from(worker.map(|(key, value)| (key.to_owned(), value.to_owned())));
         Pair { source, target, store: Store::default(), config, worker }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
-use ottla_mirroring::acls::{Ledger, plan_placeholders, plan_rules};
+use ottla_mirroring::acls::{Ledger, Ledgers, plan_placeholders, plan_rules};
 use ottla_mirroring::client::{self, Role};
 use ottla_mirroring::migration::fencing::{FULL_SEAL, MARKER_SEAL, SEAL_KEY, fence, limit_tag};
 use ottla_mirroring::offsets::{self, Stored};
@@ -306,10 +306,13 @@ fn a_revocation_opens_nothing_and_needs_the_same_source_topic() {
         ("+Read pay, -Read pay", "", "", "+Read pay", 0),
         ("-Read pay", "+Read *", "", "", 0),
     ] {
-        let mut ledger = Ledger::default();
-        for (key, value) in set(created).iter().map(|rule| Ledger::encode(rule, Some(id(1)))) {
-            ledger.replay(&key, &value);
+        let mut ledgers = Ledgers::default();
+        for (name, source) in [("own", Some(id(1))), ("other", None)] {
+            for (key, value) in set(created).iter().map(|rule| Ledger::encode(name, rule, source)) {
+                ledgers.replay(&key, &value);
+            }
         }
+        let ledger = &ledgers.0["own"];
         let present = &set(created) | &set(others);
         assert_eq!(ledger.plan_deletions(&set(planned), &sources), set(deleted), "{created}; {others}");
         assert_eq!(plan_placeholders(&present, &set(deleted)).len(), placeholders, "{created}; {others}");
@@ -332,5 +335,11 @@ fn a_cursor_counts_only_next_to_its_own_offset() {
     assert!(offsets::validate(Kind::Source, &partition, Some(&json!({"offset": -1}))).is_err());
     let Recovery::Ready(empty, None) = decide_recovery(Stored::Nothing, logs, ProducerId(7)) else { unreachable!() };
     assert_eq!(offsets::validate(Kind::Source, &partition, Some(&offsets::source_offset(&empty.cursor()))), Ok(()));
+    let awaiting = offsets::awaiting_offset(TopicId(Uuid::ONE));
+    assert_eq!(
+        (offsets::stored(&awaiting), offsets::awaited_topic(&awaiting)),
+        (Stored::Nothing, Some(TopicId(Uuid::ONE)))
+    );
+    assert_eq!(offsets::validate(Kind::Source, &partition, Some(&awaiting)), Ok(()));
     assert!(offsets::validate(Kind::Checkpoint, &partition, Some(&json!({"offset": 0}))).is_err());
 }
