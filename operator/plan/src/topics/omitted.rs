@@ -1,4 +1,4 @@
-//! Leaves a setting alone that a KafkaTopic omits, if the topic could keep less without it.
+//! Leaves a setting alone that a KafkaTopic omits, if the topic could keep less or refuse records without it.
 //!
 //! It does not matter whether a client, a mirror, a restore or another KafkaTopic has given the topic that value. Only a value
 //! of this very resource is removed, and the status records those. If that record is lost, the topic keeps more, never less.
@@ -36,6 +36,14 @@ const MODES: [&str; 6] = [
     "remote.storage.enable",
 ];
 
+/// The limits of which a higher value admits more records. Without those of its source, a copy would stop its mirror.
+const ADMISSION: [&str; 4] = [
+    "max.decompressed.message.bytes",
+    "max.message.bytes",
+    "message.timestamp.after.max.ms",
+    "message.timestamp.before.max.ms",
+];
+
 /// The omitted settings that a topic keeps.
 pub(super) struct Kept {
     /// True if there are any.
@@ -67,8 +75,8 @@ pub(super) fn keep(
         false
     });
     let message = format!(
-        "spec.config omits {}, which the topic keeps, because the brokers' defaults may delete its records; add the values \
-         that you want",
+        "spec.config omits {}, which the topic keeps, because the brokers' defaults may delete or refuse its records; add \
+         the values that you want",
         unusual.join(", ")
     );
     Kept { is_any, warning: (!unusual.is_empty()).then(|| condition::warning("OmittedConfig", &message)) }
@@ -77,7 +85,7 @@ pub(super) fn keep(
 /// Returns the record for the status: the settings of this kind that the topic has as the resource asks.
 pub(super) fn applied(resource: &KafkaTopic, observed: &ObservedTopic) -> Option<Vec<String>> {
     let mut applied = Vec::new();
-    for (key, wanted) in settings(resource).iter().filter(|(key, _)| decides_retention(key)) {
+    for (key, wanted) in settings(resource).iter().filter(|(key, _)| is_guarded(key)) {
         if observed.config.get(key).is_some_and(|present| entry(key, present) == entry(key, wanted)) {
             applied.push(entry(key, wanted));
         }
@@ -92,16 +100,16 @@ pub(crate) fn is_inherited_retention(broker_key: &str) -> bool {
 
 /// Returns whether topics could keep less without a broker's dynamic setting. `config` is that of the Kafka resource.
 pub(crate) fn is_needed_by_topics(broker_key: &str, value: &str, config: &BTreeMap<String, String>) -> bool {
-    let Some(row) = topic_row(broker_key) else { return false };
+    let Some(row) = topic_row(broker_key).filter(|row| decides_retention(row.name)) else { return false };
     let value_of = |name: &str| config.get(name).map(String::as_str).or(catalogue::broker_key(name)?.default.text());
     let of_broker =
         row.broker_synonyms.iter().filter_map(|name| Some(((*name).to_owned(), value_of(name)?.to_owned())));
     is_needed(row.name, value, inherited(row.name, &of_broker.collect()).as_deref())
 }
 
-/// Returns whether both values are of a limit, and `one` keeps less than `other`.
+/// Returns whether both values are of a limit, and `one` keeps or admits less than `other`.
 pub(super) fn keeps_less(key: &str, one: &str, other: &str) -> bool {
-    LIMITS.contains(&key) && amount(one).zip(amount(other)).is_some_and(|(one, other)| one < other)
+    is_limit(key) && amount(one).zip(amount(other)).is_some_and(|(one, other)| one < other)
 }
 
 /// Returns the key of topics whose default is a broker's key.
@@ -113,11 +121,19 @@ fn decides_retention(key: &str) -> bool {
     LIMITS.contains(&key) || MODES.contains(&key)
 }
 
-/// Returns whether a topic could keep less with the default. A value that equals it stays: the default may be lowered.
+fn is_limit(key: &str) -> bool {
+    LIMITS.contains(&key) || ADMISSION.contains(&key)
+}
+
+fn is_guarded(key: &str) -> bool {
+    is_limit(key) || MODES.contains(&key)
+}
+
+/// Returns whether a topic could keep or admit less with the default. A value that equals it stays: the default may be lowered.
 fn is_needed(key: &str, value: &str, default: Option<&str>) -> bool {
     // No default keeps less than zero.
-    let is_least = LIMITS.contains(&key) && amount(value) == Some(0.0);
-    decides_retention(key) && !is_least && !default.is_some_and(|default| keeps_less(key, value, default))
+    let is_least = is_limit(key) && amount(value) == Some(0.0);
+    is_guarded(key) && !is_least && !default.is_some_and(|default| keeps_less(key, value, default))
 }
 
 fn amount(text: &str) -> Option<f64> {

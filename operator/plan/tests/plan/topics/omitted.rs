@@ -1,4 +1,4 @@
-//! An omitted key makes no topic keep less, unless that resource had set the key.
+//! An omitted key makes no topic keep less or refuse records, unless that resource had set the key.
 
 use ottla_model::names;
 
@@ -10,8 +10,10 @@ fn controller() -> TopicController {
         ("log.cleaner.delete.retention.ms", "86400000"),
         ("log.cleaner.min.cleanable.ratio", "0.5"),
         ("log.cleanup.policy", "delete"),
+        ("log.message.timestamp.after.max.ms", "3600000"),
         ("log.retention.bytes", "1000"),
         ("log.retention.hours", "168"),
+        ("message.max.bytes", "1048588"),
     ]);
     TopicController { broker_config, ..TopicController::default() }
 }
@@ -51,6 +53,14 @@ fn a_bare_resource_removes_only_the_settings_without_which_the_topic_keeps_as_mu
         ("remote.log.delete.on.disable", "true", false, false),
         ("ottla.deletion.protection", "true", true, false),
         ("max.message.bytes", "7", false, false),
+        ("max.message.bytes", "1048588", true, false),
+        ("max.message.bytes", "1048589", true, true),
+        ("max.decompressed.message.bytes", "2000000", true, true),
+        ("message.timestamp.after.max.ms", "3599999", false, false),
+        ("message.timestamp.after.max.ms", "9223372036854775807", true, true),
+        ("message.timestamp.before.max.ms", "1", true, true),
+        // No mirror copies this one by default.
+        ("min.insync.replicas", "1", false, false),
     ] {
         let mut topic = resource("t", Value::Null);
         let config = apply(&mut topic, &json!({}), &mut Brokers::with("t", 1, 1, &[(key, value)]));
@@ -61,7 +71,7 @@ fn a_bare_resource_removes_only_the_settings_without_which_the_topic_keeps_as_mu
 
 #[test]
 fn only_the_resource_that_has_set_a_value_resets_it_by_omission() {
-    let forever = json!({"retention.ms": "-1", "cleanup.policy": "compact"});
+    let forever = json!({"retention.ms": "-1", "cleanup.policy": "compact", "max.message.bytes": "9000000"});
     let (mut owner, mut brokers) = (resource("t", Value::Null), Brokers::default());
     apply(&mut owner, &forever, &mut brokers);
 
