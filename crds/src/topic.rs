@@ -46,7 +46,7 @@ pub struct KafkaTopicStatus {
     pub topic_id: Option<String>,
     /// present while the replication factor changes
     pub replicas_change: Option<ReplicasChange>,
-    /// the settings of retention, compaction and tiering that this resource has given the topic, and that are reset if it omits them
+    /// the settings for keeping and admitting records that this resource has given the topic, and that are reset if it omits them
     pub applied_retention: Option<Vec<String>>,
 }
 

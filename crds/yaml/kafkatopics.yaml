@@ -80,7 +80,7 @@ spec:
             description: the observed state of the topic
             properties:
               appliedRetention:
-                description: the settings of retention, compaction and tiering that this resource has given the topic, and that are reset if it omits them
+                description: the settings for keeping and admitting records that this resource has given the topic, and that are reset if it omits them
                 items:
                   type: string
                 type: array
