@@ -81,7 +81,7 @@ fn what_was_appended_is_read_before_and_after_a_clean_stop() {
     log.advance_high_watermark(Offset(60));
     let positions = log.positions();
     log.close(Now::default()).unwrap();
-    directory.close([(&partition(0), positions)], BrokerEpoch(5)).unwrap();
+    directory.close([(&partition(0), positions)], BrokerEpoch(5), &[]).unwrap();
 
     let mut directory = open(folder.path());
     assert_eq!(directory.past_incarnations().stopped, Some(BrokerEpoch(5)));

@@ -4,10 +4,11 @@
 //! `replicas` owns the logs themselves, each under its own lock. Checkpoints are in [`crate::positions`], and deletion is
 //! in [`crate::deletion`]. Deleted, future and stray folders are listed but not touched.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_vocabulary::{BrokerEpoch, Now, Offset, TopicId, TopicPartition, Uuid};
+use ottla_vocabulary::{BrokerEpoch, Now, Offset, Timestamp, TopicId, TopicPartition, Uuid};
 
 use crate::checkpoint::CheckpointError;
 use crate::clean_shutdown::{self, CleanShutdown};
@@ -96,7 +97,8 @@ impl LogDirectory {
         let damaged_journals = journal::kept_files(&*files, path)?;
         let clean_stop = clean_shutdown::read(&*files, path)?;
         let mut past_incarnations = past_incarnations::read(&*files, path)?;
-        past_incarnations.stopped = clean_stop.and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
+        past_incarnations.stopped =
+            clean_stop.as_ref().and_then(|stop| stop.broker_epoch).or(past_incarnations.stopped);
         let checkpoints = Checkpoints::read(files.clone(), path).map_err(|error| match error {
             CheckpointError::Malformed { .. } => DirectoryError::LogStarts(error),
             error => error.into(),
@@ -314,9 +316,10 @@ impl LogDirectory {
         self,
         positions: impl IntoIterator<Item = (&'p TopicPartition, LogPositions)>,
         broker_epoch: BrokerEpoch,
+        downtimes: &[Range<Timestamp>],
     ) -> Result<(), FileError> {
         self.checkpoint(positions)?;
-        clean_shutdown::write(&*self.files, &self.path, broker_epoch)
+        clean_shutdown::write(&*self.files, &self.path, broker_epoch, downtimes)
     }
 
     /// Returns its file system.

@@ -56,6 +56,8 @@ type GroupShard = Shard<To<Answer>>;
 struct HostedShard {
     shard: GroupShard,
     ledger: Ledger,
+    /// When the last of the loaded offsets was written.
+    last_stored_at: Timestamp,
 }
 
 /// The parts of the node that its group coordinators share.
@@ -65,8 +67,8 @@ pub(crate) struct Shared {
     pub(crate) view: Arc<ClusterView>,
     pub(crate) meters: Arc<Meters>,
     pub(crate) wall_clock: Arc<WallClock>,
-    /// The time for which the node was down before this start.
-    downtime: Range<Timestamp>,
+    /// The times for which the node was down.
+    downtimes: Vec<Range<Timestamp>>,
     pool: Arc<Pool>,
     log_limit: Arc<GroupLogLimit>,
     /// Has a weak reference while lag is measured.
@@ -78,7 +80,7 @@ impl Shared {
         settings: Settings,
         view: Arc<ClusterView>,
         wall_clock: Arc<WallClock>,
-        downtime: Range<Timestamp>,
+        downtimes: Vec<Range<Timestamp>>,
     ) -> Shared {
         let pool = Arc::new(Pool::new(&view, Part::Groups, 100));
         Shared {
@@ -86,7 +88,7 @@ impl Shared {
             view,
             meters: Arc::default(),
             wall_clock,
-            downtime,
+            downtimes,
             pool,
             log_limit: Arc::default(),
             lag_trackers: Arc::new(()),
@@ -249,7 +251,7 @@ impl Hosted for HostedShard {
         let mut shard = Shard::new(shared.settings.clone());
         shard.report_to(Arc::clone(&shared.meters));
         shard.share_log_limit(Arc::clone(&shared.log_limit));
-        HostedShard { shard, ledger: Ledger::new(&shared.pool) }
+        HostedShard { shard, ledger: Ledger::new(&shared.pool), last_stored_at: Timestamp(0) }
     }
 
     fn measure(&mut self) -> usize {
@@ -259,9 +261,12 @@ impl Hosted for HostedShard {
 
     fn load(&mut self, entry: Entry<'_>) -> Replayed {
         match entry {
-            Entry::Record { offset, producer, key, value, headers } => {
+            Entry::Record { offset, written_at, producer, key, value, headers } => {
                 let record = Record::from_bytes(key, value)?;
                 let is_unknown = matches!(record, Record::Unknown { .. });
+                if matches!(record, Record::Offset { committed: Some(_), .. }) {
+                    self.last_stored_at = written_at;
+                }
                 if let Some(group) = record.group().filter(|_| self.ledger.is_limited())
                     && let Some(owner) = headers.last(OWNER_HEADER).and_then(|header| read_owner(header.value?))
                 {
@@ -282,7 +287,7 @@ impl Hosted for HostedShard {
         observe(&mut self.shard, journal);
         self.save_trashed_offsets(journal);
         self.shard.on_loaded(journal.now);
-        self.shard.discount_downtime(journal.now, &journal.coordinator.context.downtime);
+        self.shard.discount_downtime(journal.now, &journal.coordinator.context.downtimes, self.last_stored_at);
         self.observe_lag(journal);
         self.count(journal);
     }

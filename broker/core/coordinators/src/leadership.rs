@@ -47,7 +47,7 @@ impl Coordinators {
         let config = view.config();
         let share_states = ShareStates::new(Arc::clone(&view), Arc::clone(&replicas), peers, disks.clone());
         let shared =
-            Shared::new(group_settings(&config), Arc::clone(&view), replicas.wall_clock(), replicas.downtime.clone());
+            Shared::new(group_settings(&config), Arc::clone(&view), replicas.wall_clock(), replicas.downtimes.clone());
         let groups = Arc::new(GroupCoordinators::new(shared, config.offsets.load_buffer_bytes, disks.clone(), entropy));
         let share_groups = Arc::new(ShareGroups {
             groups: Arc::clone(&groups),

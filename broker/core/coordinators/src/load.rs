@@ -6,7 +6,7 @@
 use ottla_commit_log::{FileError, ReadError, ReadLimits};
 use ottla_records::{BatchError, BatchView, ControlRecordType, Decompressor, Headers, stored_batches};
 use ottla_replicas::partition::Partition;
-use ottla_vocabulary::{Offset, ProducerId};
+use ottla_vocabulary::{Offset, ProducerId, Timestamp};
 
 /// An entry of a coordinator's partition.
 #[derive(Clone, Copy, Debug)]
@@ -14,6 +14,8 @@ pub(crate) enum Entry<'a> {
     /// A record. It has a producer if it is part of a transaction.
     Record {
         offset: Offset,
+        /// The time of its batch.
+        written_at: Timestamp,
         producer: Option<ProducerId>,
         key: &'a [u8],
         value: Option<&'a [u8]>,
@@ -131,7 +133,8 @@ impl Loading {
             } else {
                 let key = record.key.ok_or(LoadError::NoKey(offset))?;
                 let producer = header.attributes.is_transactional().then_some(producer);
-                Entry::Record { offset, producer, key, value: record.value, headers: record.headers }
+                let written_at = header.max_timestamp;
+                Entry::Record { offset, written_at, producer, key, value: record.value, headers: record.headers }
             };
             let kind = replay(entry).map_err(|error| LoadError::Record(offset, error))?;
             self.loaded.records += 1;

@@ -16,6 +16,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use ottla_commit_log::clean_shutdown::downtimes;
 use ottla_commit_log::{FileError, Files, Tails};
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
@@ -110,8 +111,8 @@ pub struct Replicas {
     pub(crate) tier: Option<Arc<Tier>>,
     pub(crate) courier: Option<Arc<Courier>>,
     pub(crate) wall_clock: Arc<WallClock>,
-    /// The time for which the node was down before this start. After a crash its beginning is unknown, and is zero.
-    pub downtime: Range<Timestamp>,
+    /// The times for which the node was down, oldest first.
+    pub downtimes: Vec<Range<Timestamp>>,
     pub(crate) cleaner: Lock<Schedule>,
 }
 
@@ -133,7 +134,7 @@ impl Replicas {
         directories: Vec<FoundDirectory>,
     ) -> Replicas {
         let found = folders::found_folders(&*files, &directories);
-        let stopped_at = directories.iter().filter_map(|found| found.opened.as_ref().ok()?.stopped_at()).max();
+        let downtimes = downtimes(directories.iter().flat_map(|found| &found.opened), disks.runtime().now().wall);
         let (backlogs, tails) = (view.usage(Part::Backlog), Arc::new(Tails::new(view.usage(Part::FetchSessions))));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
         let flushes = Arc::<Timer>::default();
@@ -153,7 +154,7 @@ impl Replicas {
             is_announcing: AtomicBool::new(false),
             decompressors: Shelves::new(disks.runtime().processors()),
             moves: Moves::new(&view.config(), disks.runtime().now().instant),
-            downtime: stopped_at.unwrap_or(Timestamp(0))..disks.runtime().now().wall,
+            downtimes,
             files,
             volumes,
             disks,

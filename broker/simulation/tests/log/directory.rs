@@ -171,7 +171,7 @@ fn a_slow_checkpoint_says_nothing_of_a_topic_that_was_created_again_or_after_a_c
 
     let last = log.positions();
     log.close(Now::default()).unwrap();
-    directory.close([(&flights(0), last)], BrokerEpoch(1)).unwrap();
+    directory.close([(&flights(0), last)], BrokerEpoch(1), &[]).unwrap();
     slower.run([(&flights(0), positions)]).unwrap();
     assert_eq!(checkpointed(&disk, RECOVERY_POINTS), [(0, 0)]);
 }

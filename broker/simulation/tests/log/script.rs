@@ -68,7 +68,7 @@ impl Machine {
         let mut closing = log.begin_close().ok()?;
         directory.sync_closing([&mut closing]);
         let positions = closing.finish().ok()?;
-        directory.close([(&partition(), positions)], BrokerEpoch(1)).ok()
+        directory.close([(&partition(), positions)], BrokerEpoch(1), &[]).ok()
     }
 }
 

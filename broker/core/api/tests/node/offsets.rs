@@ -134,7 +134,8 @@ fn the_time_for_which_a_cluster_was_stopped_expires_no_offset() {
     const SETTINGS: &str = "offsets.retention.minutes=2\noffsets.retention.check.interval.ms=5000";
     const TEN_DAYS_MS: i64 = 10 * 24 * 3_600_000;
     // The node commits, runs for a minute, and starts again ten days later. It may have run for those days too.
-    for (stopped_ms_ago, expected) in [(Some(TEN_DAYS_MS - 60_000), 5), (None, 5), (Some(0), -1)] {
+    let cases = [(Some(TEN_DAYS_MS - 60_000), 5), (None, 5), (Some(0), -1)];
+    for ((stopped_ms_ago, expected), stops_again) in cases.into_iter().flat_map(|case| [(case, false), (case, true)]) {
         let folder = tempfile::tempdir().unwrap();
         let mut world = world(folder.path(), 1, SETTINGS);
         let start = at(1000).wall;
@@ -149,11 +150,15 @@ fn the_time_for_which_a_cluster_was_stopped_expires_no_offset() {
             Some(ms_ago) => stop(world, ms_ago),
             None => drop(world),
         }
+        if stops_again {
+            // With this retention the coordinator stores nothing, like one that has had no time to.
+            stop(World::new(folder.path(), "offsets.retention.minutes=10000000"), 0);
+        }
         let mut world = World::new(folder.path(), SETTINGS);
         world.pass(20_000);
         assert_eq!(committed(&mut world, "readers", Some(0)), [expected], "{stopped_ms_ago:?}");
 
-        // The next coordinator knows nothing of the ten days.
+        // The next coordinator does not count the ten days again.
         stop(world, 0);
         let mut world = World::new(folder.path(), SETTINGS);
         world.pass(20_000);

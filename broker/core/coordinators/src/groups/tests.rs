@@ -52,7 +52,7 @@ impl World {
         let partition = testing::lone_partition(Arc::new(Disk::new(64)), folder, &config, name, runtime.now());
         let identity = ottla_peers::Identity { cluster_id: String::new(), node_id: config.node_id };
         let view = Arc::new(ClusterView::new(identity, Uuid::ZERO, config));
-        let shared = Shared::new(Settings::default(), view, Arc::default(), Range::default());
+        let shared = Shared::new(Settings::default(), view, Arc::default(), Vec::new());
         let coordinators =
             Arc::new(GroupCoordinators::new(shared, LOAD_BYTES, disks.clone(), Arc::new(Entropy::new(1))));
         World { runtime, disks, partition, coordinators }

@@ -119,7 +119,7 @@ impl Hosted for HostedShard {
 
     fn load(&mut self, entry: Entry<'_>) -> Replayed {
         // No coordinator writes to this topic in a transaction.
-        let Entry::Record { offset, producer: None, key, value, headers } = entry else { return Ok(Kind::Unknown) };
+        let Entry::Record { offset, producer: None, key, value, headers, .. } = entry else { return Ok(Kind::Unknown) };
         let Some(record) = Record::from_bytes(key, value)? else { return Ok(Kind::Unknown) };
         let owner = headers.last(Record::OWNER_HEADER).and_then(|header| header.value);
         self.shard.replay(offset, &record.with_owner_header(owner));
@@ -284,7 +284,8 @@ mod tests {
 
         let context = Context { shared: Weak::new(), settings: SETTINGS, gauges: Arc::default() };
         let mut loaded = HostedShard::empty(&context);
-        let entry = Entry::Record { offset: Offset::ZERO, producer: None, key: KEY, value, headers };
+        let entry =
+            Entry::Record { offset: Offset::ZERO, written_at: Timestamp(0), producer: None, key: KEY, value, headers };
         assert_eq!(loaded.load(entry).unwrap(), Kind::Known);
 
         let record = Record::from_bytes(KEY, value).unwrap().unwrap();

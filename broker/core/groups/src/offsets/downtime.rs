@@ -31,20 +31,22 @@ pub(crate) struct Postponed {
 }
 
 impl<To> Shard<To> {
-    /// Postpones the expiry of the loaded offsets by the `downtime` of this node. Only the part after the last commit
-    /// counts, because another node was the coordinator until then.
-    pub fn discount_downtime(&mut self, now: Now, downtime: &Range<Timestamp>) {
-        let commits = self.offsets.values().flat_map(|offsets| offsets.values());
-        let stopped_at = commits.map(|committed| committed.at).fold(downtime.start, Timestamp::max);
-        let delay_ms = downtime.end.0.saturating_sub(stopped_at.0);
-        if u128::try_from(delay_ms).unwrap_or(0) <= self.settings.offsets_retention.as_millis() / NEGLIGIBLE_PART {
+    /// Postpones the expiry of the loaded offsets by the `downtimes` of this node. Only the part after `last_stored_at`
+    /// counts: a coordinator wrote an offset at that time, so it has dealt with any earlier downtime.
+    pub fn discount_downtime(&mut self, now: Now, downtimes: &[Range<Timestamp>], last_stored_at: Timestamp) {
+        let down_ms_after = |time: Timestamp| {
+            let parts = downtimes.iter().map(|one| one.end.0.saturating_sub(one.start.max(time).0).max(0));
+            parts.fold(0, i64::saturating_add)
+        };
+        let negligible_ms = self.settings.offsets_retention.as_millis() / NEGLIGIBLE_PART;
+        if u128::from(down_ms_after(last_stored_at).unsigned_abs()) <= negligible_ms {
             return;
         }
         let mut postponed = Vec::new();
         for group in self.offsets.keys() {
             for (place, committed, since) in self.aging(group) {
                 // A group may have become empty after its last commit, or even after the start of this node.
-                let delay_ms = delay_ms.min(downtime.end.0.saturating_sub(since.0));
+                let delay_ms = down_ms_after(since.max(last_stored_at));
                 if 0 < delay_ms {
                     let (group, place) = (group.clone(), place.clone());
                     postponed.push(Postponed { group, place, committed_at: committed.at, since, delay_ms });

@@ -122,7 +122,12 @@ impl Replicas {
                 tracing::warn!(partition = %unopened, "the log was never opened, so its directory is not marked as cleanly stopped");
                 files.begin_checkpoint(Checkpoint::All).run(positions)
             }
-            None => files.close(positions, epoch),
+            None => {
+                // The clock may have been set back since the start.
+                let now = self.disks.runtime().now().wall;
+                let downtimes = Vec::from_iter(self.downtimes.iter().map(|one| one.start..one.end.min(now)));
+                files.close(positions, epoch, &downtimes)
+            }
         }
     }
 

@@ -355,7 +355,7 @@ fn the_snapshot_of_a_clean_shutdown_is_removed_with_its_segment() {
     let Table { disk, directory, log, history, millis, .. } = table;
     let (positions, snapshot) = (log.positions(), segment_path(log.folder(), log.log_end(), PRODUCER_SNAPSHOT));
     log.close(now(millis)).unwrap();
-    directory.close([(&partition(), positions)], BrokerEpoch(1)).unwrap();
+    directory.close([(&partition(), positions)], BrokerEpoch(1), &[]).unwrap();
 
     let mut table = Table::open(&disk, settings(), history, millis).unwrap();
     assert!(disk.facts(&snapshot).unwrap().is_some());
