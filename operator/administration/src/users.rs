@@ -7,6 +7,7 @@
 //! Callers supply the Secrets. Once the brokers have accepted a user's change, they write its Secret and then its status.
 
 mod brokers;
+mod marks;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use ottla_vocabulary::Timestamp;
 use self::brokers::COMPUTED_MAX;
 pub use self::brokers::{KnownUsers, Refused};
 pub(crate) use self::brokers::{change_one, login};
+pub use self::marks::MARK_PREFIX;
 
 /// The most users deleted in one pass, so that a long list of them does not delay the users that are due.
 pub const REMOVALS_MAX: usize = 500;
@@ -44,8 +46,6 @@ pub struct Common {
     pub controller: UserController,
     /// The namespace of the users, if they are a tenant's.
     pub tenant: Option<String>,
-    /// The [super users](UserController::revokes_super_user) that are removed unless they still have a KafkaUser.
-    pub deleted: BTreeSet<String>,
     /// The CA that issues certificates.
     pub clients_ca: ClientsCa,
     /// The operator's settings.
@@ -117,6 +117,9 @@ pub async fn reconcile(
             changes.insert(login, change);
         }
     }
+    if common.tenant.is_none() {
+        changes.extend(marks::plan(&users, &plans, &changes, &common.controller));
+    }
     let mut refused = if changes.is_empty() { Refused::new() } else { users.change(admin, &changes).await? };
     let has_more_removals = is_full && refused.len() < REMOVALS_MAX;
     *known = refused.is_empty().then_some(users);
@@ -155,15 +158,17 @@ fn removals(
     known: &KnownUsers,
     present: &BTreeSet<&str>,
     members: &BTreeSet<String>,
-    Common { controller, tenant, deleted, .. }: &Common,
+    Common { controller, tenant, .. }: &Common,
 ) -> BTreeMap<String, UserChange> {
     let is_stray = |login: &str| match (tenant, split(login)) {
         // Only a tenant's own batch knows its KafkaUsers. A namespace that cannot be read has no batch.
         (None, (Some(namespace), _)) => controller.tenants.get(namespace).is_none(),
         (_, (_, name)) => !members.contains(name),
     };
-    let strays =
-        present.iter().copied().filter(|name| is_stray(name) && (controller.forgets(name) || deleted.contains(*name)));
+    let is_removable = |login: &str| {
+        controller.forgets(login) || (controller.is_revocable_super_user(login) && marks::is_marked(known, login))
+    };
+    let strays = present.iter().copied().filter(|login| is_stray(login) && is_removable(login));
     strays.filter_map(|name| Some((name.to_owned(), known.removal(name, controller)?))).take(REMOVALS_MAX).collect()
 }
 

@@ -1,6 +1,6 @@
 //! Reconciles the KafkaUsers in the manifests as on Kubernetes, and writes their Secrets as files for clients.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use ottla_crds::Kind;
 use ottla_crds::kafka::Entities;
 use ottla_crds::raw::{Kafka, KafkaUser};
 use ottla_model::ObjectKind;
-use ottla_model::tenancy::{cluster_of, login_of, tenant_of};
+use ottla_model::tenancy::{cluster_of, tenant_of};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{ClientsCa, UserPlan, secrets, user_failed, user_unserved};
 use ottla_plan::{Access, Settings};
@@ -28,8 +28,6 @@ const RETRY: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(crate) struct Users {
     due: BTreeMap<(String, String), Due>,
-    /// The super users that are revoked once they leave the manifests.
-    managed: BTreeMap<(String, String), BTreeSet<String>>,
 }
 
 /// When a cluster's users are due. A change of its certificates or settings makes them due earlier.
@@ -73,12 +71,7 @@ impl Users {
         let is_of = |user: &&mut KafkaUser| cluster_of(user) == Some((&controller.namespace, kafka.name()));
         let mut own: Vec<&mut KafkaUser> = users.iter_mut().filter(is_of).collect();
         let mut next = Duration::from_millis(u64::try_from(controller.interval_ms).unwrap_or(u64::MAX));
-        let managed = self.managed.entry(key.clone()).or_default();
-        let worked = work(kafka, access, controller, &mut own, managed, state).await;
-        if matches!(worked, Ok(true)) {
-            managed.clear();
-        }
-        managed.extend(own.iter().filter(|user| controller.revokes_super_user(user)).map(|user| login_of(user)));
+        let worked = work(kafka, access, controller, &mut own, state).await;
         let is_behind = worked.is_err() && !own.is_empty();
         match worked {
             Ok(true) => {}
@@ -105,7 +98,6 @@ async fn work(
     access: &Access,
     controller: &UserController,
     own: &mut [&mut KafkaUser],
-    managed: &BTreeSet<String>,
     state: &mut State,
 ) -> Result<bool, ClientError> {
     let mut admin = ottla_administration::connect(access).await?;
@@ -126,9 +118,8 @@ async fn work(
     let (mut known, mut is_settled) = (None, true);
     for (tenant, batch) in batches {
         let clients_ca = ClientsCa::read(kafka.name(), &ca, controller);
-        let (deleted, settings) =
-            (if tenant.is_none() { managed.clone() } else { BTreeSet::new() }, Settings::default());
-        let common = Common { controller: controller.clone(), tenant, deleted, clients_ca, settings, now };
+        let settings = Settings::default();
+        let common = Common { controller: controller.clone(), tenant, clients_ca, settings, now };
         let tasks = batch.iter().map(|user| {
             let (secret, source) = secrets(user, controller);
             let secrets = [Some(secret), source].map(|key| state.object(user.namespace(), &key?));

@@ -225,7 +225,8 @@ fn plan_deleted(
     now: Timestamp,
 ) -> UserPlan {
     let is_waiting = now.0 < deleted.0.saturating_add(GRACE_MS);
-    if is_waiting || !(controller.forgets(&login_of(resource)) || controller.revokes_super_user(resource)) {
+    let (login, was_ready) = (login_of(resource), resource.status.username.is_some());
+    if is_waiting || !(controller.forgets(&login) || (was_ready && controller.is_revocable_super_user(&login))) {
         return UserPlan { is_waiting, ..UserPlan::default() };
     }
     let change = controller.removal(observed.rules, observed.has_password == Ok(true), observed.quotas);

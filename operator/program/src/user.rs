@@ -69,19 +69,17 @@ impl Reconciler for Users {
 
     async fn pass(&self, batch: Batch<ottla_crds::KafkaUser, ()>) -> Done<ottla_crds::KafkaUser, ()> {
         let began = Instant::now();
-        let Batch { key, link, members, mut gone, .. } = batch;
-        // All other deleted users are found by comparing with the brokers.
+        // Deleted users are found by comparing with the brokers.
+        let Batch { key, link, members, .. } = batch;
         let controller = link.as_ref().and_then(|link| link.users.as_ref());
-        gone.retain(|last| controller.is_some_and(|controller| controller.revokes_super_user(&last.resource())));
-        let deleted = gone.iter().map(|last| last.name().to_owned()).collect();
-        let done = |next, again| Done { key: key.clone(), memory: (), next, gone: gone.clone(), again };
+        let done = |next, again| Done { key: key.clone(), memory: (), next, gone: Vec::new(), again };
         let Some((link, controller)) = link.as_ref().zip(controller) else {
             let next = self.report_unserved(&key, link.as_deref(), members, began).await;
             return done(next, None);
         };
         if link.is_dormant {
             // The users are due again when the link changes.
-            return done(Vec::new(), (!gone.is_empty()).then_some(RETRY));
+            return done(Vec::new(), None);
         }
         let interval = u64::try_from(controller.interval_ms).map_or(INTERVAL_MIN, Duration::from_millis);
         let interval = interval.max(INTERVAL_MIN);
@@ -97,7 +95,7 @@ impl Reconciler for Users {
         let tasks: Vec<Task> = tasks.collect().await;
         let clients_ca = self.clients_ca(tenancy::split(&key.1).1, link, controller, &tasks).await;
         let (tenant, settings) = (tenant_of(&key).map(str::to_owned), self.context.settings.plan.clone());
-        let common = Common { controller: controller.clone(), tenant, deleted, clients_ca, settings, now };
+        let common = Common { controller: controller.clone(), tenant, clients_ca, settings, now };
         match self.control(&key, link, &tasks, common).await {
             Ok(Reconciled { mut verdicts, not_removed, has_more_removals }) => {
                 for (name, error) in &not_removed {
@@ -113,7 +111,7 @@ impl Reconciler for Users {
                 } else if !not_removed.is_empty() {
                     done(next, Some(RETRY.min(interval)))
                 } else {
-                    Done { gone: Vec::new(), ..done(next, Some(interval)) }
+                    done(next, Some(interval))
                 }
             }
             Err(unreached) => {

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_administration::users::MARK_PREFIX;
 use ottla_client::ScramMechanism;
 use ottla_client::authorization::host::ALL_HOSTS;
 use ottla_client::authorization::{Operation, PatternType, Permission, Resource, ResourceType, Rule};
@@ -95,7 +96,7 @@ fn accounts(old: &OldCluster) -> BTreeMap<String, Account<'_>> {
             accounts.entry(format!("User:{name}")).or_default().quotas = Some(quotas);
         }
     }
-    for name in old.passwords.keys() {
+    for name in old.passwords.keys().filter(|name| !name.starts_with(MARK_PREFIX)) {
         accounts.entry(format!("User:{name}")).or_default().has_password = true;
     }
     accounts

@@ -9,7 +9,7 @@ use ottla_authorization::{Code, Permission, Rule};
 use ottla_crds::raw::KafkaUser;
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
-use ottla_model::tenancy::{login_of, tenant_of};
+use ottla_model::tenancy::{split, tenant_of};
 
 use super::asked::Asked;
 use super::{Decided, ObservedUser, PasswordChange, UserChange, UserQuotas, refusal, tenant};
@@ -22,11 +22,9 @@ impl UserController {
         !self.ignores(name) && !self.super_users.contains(name)
     }
 
-    /// Returns whether only the deletion of this KafkaUser removes its user, which a comparison with the brokers would spare.
-    pub fn revokes_super_user(&self, resource: &KafkaUser) -> bool {
-        let login = login_of(resource);
-        let was_managed = tenant_of(resource).is_none() && resource.status.username.is_some();
-        was_managed && self.super_users.contains(&login) && !self.ignores(&login)
+    /// Returns whether this is a super user that is removed with its KafkaUser. One that never had any is left alone.
+    pub fn is_revocable_super_user(&self, login: &str) -> bool {
+        split(login).0.is_none() && self.super_users.contains(login) && !self.ignores(login)
     }
 
     /// Returns the change that removes a user from the brokers. Keeps its denials, and all ACLs if the operator does not

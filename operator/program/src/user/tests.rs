@@ -169,6 +169,34 @@ async fn a_deleted_super_user_loses_its_password_and_nobody_loses_a_denial() {
 }
 
 #[tokio::test]
+async fn a_super_user_that_is_deleted_while_no_operator_runs_loses_its_password() {
+    for was_marked in [true, false] {
+        let (server, broker) = (Server::start().await, Broker::start().await);
+        broker.state().passwords.insert("root".to_owned(), b"set by hand".into());
+        server.state().apply("admin", &spec("scram-sha-512"));
+        operate(&server, &broker, server.until(all_ready)).await;
+        let restart = async |witness: &str| {
+            server.state().apply(witness, &json!({"spec": {}}));
+            operate(&server, &broker, server.until(all_ready)).await;
+        };
+        if !was_marked {
+            // Strimzi sets no mark. Adding it must not touch the password, or the user's tokens would end.
+            broker.state().passwords.remove("KafkaUser:admin").unwrap();
+            let password = broker.state().passwords["admin"].clone();
+            restart("first").await;
+            assert_eq!(broker.state().passwords["admin"], password);
+        }
+        server.state().delete("admin");
+        restart("second").await;
+        assert_eq!(Vec::from_iter(broker.state().passwords.keys()), ["root"]);
+
+        broker.state().passwords.insert("admin".to_owned(), b"set by hand".into());
+        restart("third").await;
+        assert_eq!(Vec::from_iter(broker.state().passwords.keys()), ["admin", "root"]);
+    }
+}
+
+#[tokio::test]
 async fn a_refusal_is_reported_on_the_affected_user_only() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     broker.state().refused = Some("User:CN=odd");
