@@ -56,7 +56,7 @@ pub struct Workload {
     pub probes: Probes,
     /// The source of the pods' racks.
     pub rack: Option<Rack>,
-    /// Who may call the API.
+    /// The permitted callers of the API.
     pub callers: Callers,
     /// The user's templates.
     pub templates: Templates,

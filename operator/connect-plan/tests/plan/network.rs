@@ -1,4 +1,4 @@
-//! Who may reach the ports of workers, and how a migration logs in to a registry.
+//! Network access to the ports of workers, and a migration's login at a registry.
 
 use ottla_connect_plan::callers::describe_loss;
 use ottla_connect_plan::names::CALLER_NAMESPACES;
