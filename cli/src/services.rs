@@ -152,8 +152,7 @@ pub(crate) fn read_input(file: &Path) -> Result<String> {
 
 /// Like [`read_input`], with another limit.
 pub(crate) fn read_input_at_most(file: &Path, bytes_max: u64) -> Result<String> {
-    let path = if file == Path::new("-") { Path::new("/dev/stdin") } else { file };
-    ottla_text::read_at_most(path, bytes_max).with_context(|| format!("read {}", file.display()))
+    ottla_local::input::read(file, bytes_max).with_context(|| format!("read {}", file.display()))
 }
 
 impl Given<'_> {

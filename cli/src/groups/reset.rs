@@ -118,7 +118,7 @@ impl Destination {
     fn read(&self, group: &str) -> Result<reset::Destination> {
         use reset::Destination as To;
         if let Some(path) = &self.from_file {
-            let read = || file::offsets(&ottla_text::read(path)?, group);
+            let read = || file::offsets(&ottla_local::input::read(path, ottla_text::FILE_BYTES_MAX)?, group);
             return read().map(To::Each).with_context(|| format!("--from-file {}", path.display()));
         }
         let time = self.to_datetime.or(self.by_duration.map(values::ago)).map(To::Time);

@@ -74,6 +74,7 @@ pub(super) fn render_plan(plan: &Plan) -> String {
 }
 
 fn read<T: DeserializeOwned>(path: &Path, expected: &str) -> Result<T> {
-    let text = ottla_text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let text = ottla_local::input::read(path, ottla_text::FILE_BYTES_MAX)
+        .with_context(|| format!("cannot read {}", path.display()))?;
     serde_json::from_str(&text).with_context(|| format!("{} is not {expected}", path.display()))
 }

@@ -1,5 +1,9 @@
 //! `ottla check`: its output and its exit status. The tests of `ottla-local` have the single findings.
 
+use std::io::Write;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+
 use crate::examples::run_examples;
 use crate::shell::Shell;
 
@@ -34,6 +38,20 @@ fn the_examples_run_and_the_objects_can_be_read_again() {
     let set = objects.iter().find(|object| object["kind"] == "StatefulSet").unwrap();
     assert_eq!(set["spec"]["template"]["metadata"]["annotations"]["audited"], "yes");
     assert!(!shell.folder.path().join(".ottla").exists());
+}
+
+#[test]
+fn standard_input_may_be_a_socket() {
+    let shell = Shell::new("");
+    let with_password =
+        "ottla contexts create shop -b 127.0.0.1:1 -X sasl.mechanism=SCRAM-SHA-512 --user ann --password-file -";
+    for (line, input) in [("ottla check -", KAFKA), (with_password, "pencil\n")] {
+        let (mut ours, theirs) = UnixStream::pair().unwrap();
+        ours.write_all(input.as_bytes()).unwrap();
+        drop(ours);
+        let output = shell.command(line).stdin(OwnedFd::from(theirs)).output().unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+    }
 }
 
 #[test]

@@ -17,6 +17,7 @@ pub mod client_files;
 mod connectors;
 mod files;
 pub mod folder;
+pub mod input;
 mod localize;
 pub mod manifests;
 mod objects;

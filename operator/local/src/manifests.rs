@@ -9,7 +9,7 @@ mod remark;
 mod sources;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use ottla_crds::Kind;
@@ -162,9 +162,7 @@ impl Manifests {
         let files = paths::files(&sources.paths, &mut manifests.remarks);
         for file in files.into_iter().filter(|file| !sources.scope.excludes(file)) {
             let namespace = sources.scope.namespace_of(&file);
-            let source = if file.as_os_str() == "-" { Path::new("/dev/stdin") } else { &file };
-            let text = ottla_text::read(source);
-            match text {
+            match crate::input::read(&file, ottla_text::FILE_BYTES_MAX) {
                 Ok(text) => {
                     manifests.add_file(&file.display().to_string().into(), &text, namespace, target, &mut admitted);
                 }
