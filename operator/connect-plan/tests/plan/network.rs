@@ -116,10 +116,13 @@ fn a_migration_gets_the_token_only_of_a_registry_in_its_own_namespace() {
     ] {
         let mut namespace = running(mirror()).0;
         namespace.world.platform = platform;
-        namespace.secret("new-registry-credentials", &[("_operator.token", "token")]);
+        namespace.secret("new-registry-credentials", &[("_operator.token", "token"), ("_server-ca.crt", "CA")]);
         namespace.secret("open-registry-credentials", &[]);
         let objects = namespace.plan(&migration(url)).plan.objects;
         let secret = objects.iter().find(|object| object.key.name == "my-mirrormaker2-credentials").unwrap();
-        assert_eq!(secret.body["data"]["new-registry-credentials__operator.token"].is_string(), has_token, "{url}");
+        for entry in ["_operator.token", "_server-ca.crt"] {
+            let copy = &secret.body["data"][format!("new-registry-credentials_{entry}")];
+            assert_eq!(copy.is_string(), has_token, "{url} {entry}");
+        }
     }
 }
