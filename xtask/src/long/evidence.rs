@@ -60,6 +60,9 @@ impl Checkout {
         if self.has_uncommitted_changes(entry) {
             return Ok("not recorded: the run covers files with uncommitted changes".to_owned());
         }
+        // Another run may end at the same time. The lock is released when the file is dropped.
+        let page = fs::File::open(self.root.join(PAGE)).with_context(|| format!("open {PAGE}"))?;
+        page.lock().with_context(|| format!("lock {PAGE}"))?;
         let mut results = self.results()?;
         let earlier = self.status(entry, &results, &self.commit)?;
         let verdict = finding.verdict();

@@ -70,6 +70,19 @@ fn a_result_expires_with_its_code_or_its_commit() {
 }
 
 #[test]
+fn runs_that_end_together_are_all_recorded() {
+    let repository = &Repository::new();
+    let names = ["fire", "fuzz", "opa", "quorum"];
+    std::thread::scope(|scope| {
+        for name in names {
+            scope.spawn(move || repository.record(name, Verdict::Passed));
+        }
+    });
+    let rows = repository.observe().results().unwrap().rows;
+    assert_eq!(names.map(|name| rows[name].verdict), [Verdict::Passed; 4]);
+}
+
+#[test]
 fn a_run_of_uncommitted_code_is_not_recorded() {
     let repository = Repository::new();
     repository.write(COVERED, "untracked");
