@@ -116,7 +116,7 @@ impl Kubernetes {
         // Each node is in its own zone, for rack-aware clusters.
         run(xtask(["kubernetes", "up", "--nodes", "3"]))?;
         let kubernetes = Kubernetes::from_setup(&run(xtask(["kubernetes", "env"]))?)?;
-        kubernetes.install(&Release::current()?, &[])?;
+        kubernetes.install(&Release::current()?)?;
         Ok(kubernetes)
     }
 
@@ -132,16 +132,35 @@ impl Kubernetes {
         Ok(Kubernetes { kubeconfig: value("KUBECONFIG")?, path, reader: OnceLock::new() })
     }
 
-    /// Installs a release, or changes to it, with further `options` for helm.
+    /// Installs a release, or returns to it.
     ///
     /// # Errors
     /// When the installation fails.
-    pub fn install(&self, Release { checkout, images }: &Release, options: &[&str]) -> Result<()> {
+    pub fn install(&self, release: &Release) -> Result<()> {
+        run(self.apply().arg(release.checkout.join("charts/ottla/crds")))?;
+        self.install_chart(release, &[])
+    }
+
+    /// Upgrades to the release of this checkout, by the steps of docs/run/upgrades.md.
+    ///
+    /// # Errors
+    /// When one of them fails.
+    pub fn upgrade(&self, release: &Release) -> Result<()> {
+        let mut ottla = Command::new(ottla_harness::process::built("ottla", "OTTLA", "ottla-cli")?);
+        let definitions = run(ottla.args(["adopt", "--definitions"]).env("KUBECONFIG", &self.kubeconfig))?;
+        feed(self.apply().arg("-"), &definitions)?;
+        // Harder than the guide's option, because the chart gets no defaults for the values that are new.
+        self.install_chart(release, &["--reuse-values"])
+    }
+
+    fn apply(&self) -> Command {
+        let mut kubectl = self.command("kubectl");
+        kubectl.args(["apply", "--server-side", "--force-conflicts", "--filename"]);
+        kubectl
+    }
+
+    fn install_chart(&self, Release { checkout, images }: &Release, options: &[&str]) -> Result<()> {
         let chart = checkout.join("charts/ottla");
-        run(self
-            .command("kubectl")
-            .args(["apply", "--server-side", "--force-conflicts", "-f"])
-            .arg(chart.join("crds")))?;
         ottla_harness::definitions::await_listed(|| self.command("kubectl"))?;
         let tag = |image: &str| image.rsplit_once(':').map(|(_, tag)| tag.to_owned()).context("an image has a tag");
         let mut helm = self.command("helm");

@@ -6,13 +6,10 @@
 use std::path::PathBuf;
 
 use ottla_test_end_to_end::Namespace;
-use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, Release, kubernetes};
+use ottla_test_end_to_end::kubernetes::{OPERATOR_NAMESPACE, Release, checkout, kubernetes};
 use ottla_test_end_to_end::load::{TOPIC, await_names, check_all_there, kafka, pods, uids, writing};
 use ottla_test_end_to_end::namespace::condition;
 use serde_json::{Value, json};
-
-/// Helm's options in docs/run/upgrades.md. With them, the chart gets no defaults for the values that are new.
-const UPGRADE: &[&str] = &["--reuse-values"];
 
 /// A topic that needs a fourth broker, and a user.
 const ADDITIONS: &str = "
@@ -43,9 +40,9 @@ fn a_cluster_changes_its_release_and_back_under_load() {
     let (earlier, current) = releases();
     let cluster = Cluster::create("upgrade", &earlier);
     let mut records = cluster.under_load(|| cluster.await_records());
-    for (release, options) in [(&current, UPGRADE), (&earlier, &[]), (&current, UPGRADE)] {
+    for release in [&current, &earlier, &current] {
         records += cluster.under_load(|| {
-            change_operator(&cluster.namespace, release, options);
+            change_operator(&cluster.namespace, release);
             cluster.roll_to(release);
             cluster.await_nodes(3, release);
         });
@@ -75,7 +72,7 @@ fn a_held_cluster_is_run_without_restarts_until_its_owner_upgrades_it() {
     assert!(old_template.is_object() && old_containers.iter().all(Value::is_string));
 
     let mut records = cluster.under_load(|| {
-        change_operator(namespace, &current, UPGRADE);
+        change_operator(namespace, &current);
         let is_held = |found: &Value| {
             found["status"]["operatorLastSuccessfulVersion"] == VERSION
                 && condition(found, "UpgradePending").is_some_and(|pending| pending["reason"] == "Held")
@@ -122,7 +119,7 @@ fn keys_that_the_earlier_release_has_isolated_are_taken_over() {
     let old_passwords = passwords();
 
     let records = cluster.under_load(|| {
-        change_operator(namespace, &current, UPGRADE);
+        change_operator(namespace, &current);
         cluster.roll_to(&current);
         cluster.await_nodes(3, &current);
     });
@@ -146,7 +143,7 @@ fn releases() -> (Release, Release) {
 impl Cluster {
     fn create(name: &str, release: &Release) -> Cluster {
         let namespace = Namespace::new(name);
-        change_operator(&namespace, release, &[]);
+        change_operator(&namespace, release);
         // The current example may have fields that the release does not know.
         let example = release.checkout.join("deploy/examples/kafka-three-brokers.yaml");
         namespace.apply(&std::fs::read_to_string(example).unwrap()).unwrap();
@@ -217,8 +214,10 @@ impl Cluster {
 }
 
 /// Installs a release, and waits until the previous operator has gone. Otherwise that one could answer the next request.
-fn change_operator(namespace: &Namespace, release: &Release, options: &[&str]) {
-    kubernetes().install(release, options).unwrap();
+fn change_operator(namespace: &Namespace, release: &Release) {
+    let changed =
+        if release.checkout == checkout() { kubernetes().upgrade(release) } else { kubernetes().install(release) };
+    changed.unwrap();
     let operators = || kubernetes().reader().list(OPERATOR_NAMESPACE, "pods", "strimzi.io/kind=cluster-operator");
     namespace.wait(&kafka(), "left to one operator", |_| operators().unwrap().len() == 1).unwrap();
 }
