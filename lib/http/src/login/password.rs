@@ -3,25 +3,18 @@
 //! The login is repeated. For SCRAM the salted password is enough, so the server can forget the password itself. Comparing
 //! salts would not do: Strimzi's user operator gives a new password the same salt.
 
-use std::num::NonZeroU32;
-
-use aws_lc_rs::{digest, hmac, pbkdf2, rand};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use ottla_client::admin::check;
 use ottla_client::connection::Connection;
 use ottla_client::socket::Bounds;
 use ottla_client::wire::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
-use ottla_client::{ClientError, ErrorCode, SaslMechanism, ScramMechanism, Secret};
+use ottla_client::{ClientError, ErrorCode, Login, SaslMechanism, Secret};
 use ottla_endpoint::Endpoint;
+use ottla_sasl::scram::client::{self as scram, Begun, SaltedPassword};
 
 use super::verify::{refused, unavailable};
 use super::{LoginFailure, SaslListener};
-
-/// The most iterations that a broker may demand, as in the client's own logins.
-const ITERATIONS_MAX: u32 = 1 << 18;
 
 /// A password that the brokers have accepted, in a form that can be checked again.
 #[derive(Clone, Debug)]
@@ -32,17 +25,8 @@ pub struct PasswordWatch {
 
 #[derive(Clone, Debug)]
 enum Evidence {
-    Salted(Box<hmac::Key>),
+    Salted(SaltedPassword),
     Password(Secret),
-}
-
-/// A SCRAM login that waits for the client's proof.
-struct Exchange {
-    connection: Connection,
-    bounds: Bounds,
-    /// The client's first message, without its header.
-    first: String,
-    challenge: String,
 }
 
 impl SaslListener {
@@ -58,9 +42,9 @@ impl SaslListener {
     ) -> Result<(Endpoint, PasswordWatch), LoginFailure> {
         let endpoint = self.by_password(own, user.clone(), password.clone()).await?;
         let evidence = match self.mechanism {
-            SaslMechanism::Scram(scram) => {
-                let exchange = Box::pin(self.begin(own, &user)).await.map_err(|error| failure(&error))?;
-                Evidence::Salted(Box::new(exchange.salt(scram, &password).ok_or_else(refused)?))
+            SaslMechanism::Scram(mechanism) => {
+                let login = Login { mechanism: self.mechanism, user: user.clone(), password };
+                Evidence::Salted(Box::pin(self.log_in(own, scram::begin(mechanism, &login, &nonce()))).await?)
             }
             _ => Evidence::Password(password),
         };
@@ -76,67 +60,44 @@ impl SaslListener {
         match evidence {
             Evidence::Password(password) => self.by_password(own, user.clone(), password.clone()).await.map(drop),
             Evidence::Salted(salted) => {
-                let login = async { self.begin(own, user).await?.prove(salted).await };
-                Box::pin(login).await.map_err(|error| failure(&error))
+                Box::pin(self.log_in(own, scram::begin_again(user, salted, &nonce()))).await.map(drop)
             }
         }
     }
 
-    async fn begin(&self, own: &Endpoint, user: &str) -> Result<Exchange, ClientError> {
+    /// Completes a SCRAM login on a connection of its own.
+    async fn log_in(&self, own: &Endpoint, (first, begun): (Vec<u8>, Begun)) -> Result<SaltedPassword, LoginFailure> {
         let endpoint = self.without_login(own);
         let bounds = Bounds { version_max: i16::MAX, timeout: endpoint.settings.timeout };
         let mut connection = Connection::new(endpoint.bootstrap, endpoint.settings);
-        let handshake = SaslHandshakeRequest { mechanism: self.mechanism.name().into() };
-        let answer = connection.call_idempotent(bounds, &handshake).await?;
-        check("SaslHandshake", answer.read::<SaslHandshakeResponse<'_>>()?.error_code, None)?;
-        drop(answer);
-        let mut nonce = [0; 18];
-        rand::fill(&mut nonce).expect("the system has random numbers");
-        let first = format!("n={},r={}", user.replace('=', "=3D").replace(',', "=2C"), STANDARD.encode(nonce));
-        let challenge = send(&mut connection, bounds, format!("n,,{first}")).await?;
-        Ok(Exchange { connection, bounds, first, challenge })
-    }
-}
-
-impl Exchange {
-    fn attribute(&self, prefix: &str) -> Option<&str> {
-        self.challenge.split(',').find_map(|field| field.strip_prefix(prefix))
-    }
-
-    /// Returns the salted password, or `None` if the challenge is malformed.
-    fn salt(&self, mechanism: ScramMechanism, password: &Secret) -> Option<hmac::Key> {
-        let (stretch, sign) = match mechanism {
-            ScramMechanism::Sha256 => (pbkdf2::PBKDF2_HMAC_SHA256, hmac::HMAC_SHA256),
-            ScramMechanism::Sha512 => (pbkdf2::PBKDF2_HMAC_SHA512, hmac::HMAC_SHA512),
+        let challenge = async {
+            let handshake = SaslHandshakeRequest { mechanism: self.mechanism.name().into() };
+            let answer = connection.call_idempotent(bounds, &handshake).await?;
+            check("SaslHandshake", answer.read::<SaslHandshakeResponse<'_>>()?.error_code, None)?;
+            drop(answer);
+            send(&mut connection, bounds, first).await
         };
-        let salt = STANDARD.decode(self.attribute("s=")?).ok()?;
-        let iterations: NonZeroU32 = self.attribute("i=")?.parse().ok()?;
-        if ITERATIONS_MAX < iterations.get() {
-            return None;
-        }
-        let mut salted = vec![0; sign.digest_algorithm().output_len()];
-        pbkdf2::derive(stretch, iterations, &salt, password.reveal().as_bytes(), &mut salted);
-        Some(hmac::Key::new(sign, &salted))
-    }
-
-    /// Completes the login (RFC 5802). The connection is not used afterwards, so the server's own proof is not checked.
-    async fn prove(mut self, salted: &hmac::Key) -> Result<(), ClientError> {
-        let last = format!("c=biws,r={}", self.attribute("r=").unwrap_or_default());
-        let transcript = format!("{},{},{last}", self.first, self.challenge);
-        let client_key = hmac::sign(salted, b"Client Key");
-        let stored_key = digest::digest(salted.algorithm().digest_algorithm(), client_key.as_ref());
-        let signature = hmac::sign(&hmac::Key::new(salted.algorithm(), stored_key.as_ref()), transcript.as_bytes());
-        let proof: Vec<u8> = client_key.as_ref().iter().zip(signature.as_ref()).map(|(key, sign)| key ^ sign).collect();
-        send(&mut self.connection, self.bounds, format!("{last},p={}", STANDARD.encode(proof))).await.map(drop)
+        let challenge = challenge.await.map_err(|error| failure(&error))?;
+        let (proof, proven) = begun.prove(&challenge).map_err(|_| refused())?;
+        let last = send(&mut connection, bounds, proof).await.map_err(|error| failure(&error))?;
+        let salted = proven.salted().clone();
+        proven.verify(&last).map_err(|_| refused())?;
+        Ok(salted)
     }
 }
 
-async fn send(connection: &mut Connection, bounds: Bounds, message: String) -> Result<String, ClientError> {
-    let request = SaslAuthenticateRequest { auth_bytes: message.into_bytes().into() };
+async fn send(connection: &mut Connection, bounds: Bounds, message: Vec<u8>) -> Result<Vec<u8>, ClientError> {
+    let request = SaslAuthenticateRequest { auth_bytes: message.into() };
     let answer = connection.call_idempotent(bounds, &request).await?;
     let response: SaslAuthenticateResponse<'_> = answer.read()?;
     check("SaslAuthenticate", response.error_code, response.error_message.as_deref())?;
-    Ok(String::from_utf8_lossy(&response.auth_bytes).into_owned())
+    Ok(response.auth_bytes.to_vec())
+}
+
+fn nonce() -> String {
+    let mut random = [0; 17];
+    aws_lc_rs::rand::fill(&mut random).expect("the system has random numbers");
+    ottla_sasl::random_text(random)
 }
 
 fn failure(error: &ClientError) -> LoginFailure {
@@ -146,7 +107,7 @@ fn failure(error: &ClientError) -> LoginFailure {
 #[cfg(test)]
 mod tests {
     use ottla_client::admin::credentials::NewCredential;
-    use ottla_client::{Admin, Login, Settings};
+    use ottla_client::{Admin, ScramMechanism, Settings};
     use ottla_config::Properties;
     use ottla_harness::ottla_broker::OttlaBroker;
 

@@ -15,25 +15,49 @@ const HEADER: &str = "n,,";
 
 /// Makes the first message. The nonce must be random.
 pub fn begin(mechanism: ScramMechanism, login: &Login, nonce: &str) -> (Vec<u8>, Begun) {
-    begin_with(mechanism, login, nonce, "")
+    begin_with(mechanism, &login.user, Key::Password(login.password.clone()), nonce, "")
 }
 
 /// Makes the first message of a login whose user name is the id of a delegation token.
 pub fn begin_with_token(mechanism: ScramMechanism, login: &Login, nonce: &str) -> (Vec<u8>, Begun) {
-    begin_with(mechanism, login, nonce, ",tokenauth=true")
+    begin_with(mechanism, &login.user, Key::Password(login.password.clone()), nonce, ",tokenauth=true")
 }
 
-fn begin_with(mechanism: ScramMechanism, login: &Login, nonce: &str, extensions: &str) -> (Vec<u8>, Begun) {
-    let bare = format!("n={},r={nonce}{extensions}", escape(&login.user));
+/// Makes the first message of a login that repeats an earlier one. It fails if the password or its salt has changed.
+pub fn begin_again(user: &str, salted: &SaltedPassword, nonce: &str) -> (Vec<u8>, Begun) {
+    begin_with(salted.mechanism, user, Key::Salted(salted.clone()), nonce, "")
+}
+
+fn begin_with(mechanism: ScramMechanism, user: &str, key: Key, nonce: &str, extensions: &str) -> (Vec<u8>, Begun) {
+    let bare = format!("n={},r={nonce}{extensions}", escape(user));
     let message = format!("{HEADER}{bare}").into_bytes();
-    (message, Begun { mechanism, password: login.password.clone(), nonce: nonce.to_owned(), bare })
+    (message, Begun { mechanism, key, nonce: nonce.to_owned(), bare })
+}
+
+/// What a client needs to [log in again](begin_again) after it has forgotten the password.
+#[derive(Clone)]
+pub struct SaltedPassword {
+    mechanism: ScramMechanism,
+    bytes: Vec<u8>,
+}
+
+impl core::fmt::Debug for SaltedPassword {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.write_str("SaltedPassword")
+    }
+}
+
+#[derive(Debug)]
+enum Key {
+    Password(Secret),
+    Salted(SaltedPassword),
 }
 
 /// A client that waits for the server's challenge.
 #[derive(Debug)]
 pub struct Begun {
     mechanism: ScramMechanism,
-    password: Secret,
+    key: Key,
     nonce: String,
     bare: String,
 }
@@ -58,7 +82,10 @@ impl Begun {
         if !(ITERATIONS_MIN..=ITERATIONS_ACCEPTED_MAX).contains(&iterations) {
             return Err(SaslError::Iterations(iterations));
         }
-        let salted = salted_password(self.mechanism, self.password.reveal(), &salt, iterations);
+        let salted = match self.key {
+            Key::Password(password) => salted_password(self.mechanism, password.reveal(), &salt, iterations),
+            Key::Salted(salted) => salted.bytes,
+        };
         let proven = format!("c={},r={nonce}", encode(HEADER.as_bytes()));
         let transcript = format!("{},{challenge},{proven}", self.bare);
         let sign = |key: &[u8]| keyed_hash(self.mechanism, key, transcript.as_bytes());
@@ -66,13 +93,15 @@ impl Begun {
         let signature = sign(&hash(self.mechanism, &client_key));
         let proof = xor(&client_key, &signature).expect("both are hashes of one function");
         let server_signature = sign(&keyed_hash(self.mechanism, &salted, b"Server Key"));
-        Ok((format!("{proven},p={}", encode(&proof)).into_bytes(), Proven { server_signature }))
+        let salted = SaltedPassword { mechanism: self.mechanism, bytes: salted };
+        Ok((format!("{proven},p={}", encode(&proof)).into_bytes(), Proven { server_signature, salted }))
     }
 }
 
 /// A client that waits for the server to prove that it knows the user.
 pub struct Proven {
     server_signature: Vec<u8>,
+    salted: SaltedPassword,
 }
 
 impl core::fmt::Debug for Proven {
@@ -82,6 +111,12 @@ impl core::fmt::Debug for Proven {
 }
 
 impl Proven {
+    /// Returns the salted password of this login.
+    #[must_use]
+    pub fn salted(&self) -> &SaltedPassword {
+        &self.salted
+    }
+
     /// Checks the server's last message.
     ///
     /// # Errors
