@@ -127,7 +127,7 @@ async fn quorum(access: &Access) -> Result<Members, ClientError> {
     let mut addresses = access.address.split(',').peekable();
     loop {
         let address = addresses.next().unwrap_or_default().to_owned();
-        let one = Access { address, credentials: access.credentials.clone() };
+        let one = Access { address, ..access.clone() };
         let answer = async { voters(&mut connect_for_plan(&one).await?).await }.await;
         if answer.is_ok() || addresses.peek().is_none() {
             return answer;

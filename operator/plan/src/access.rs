@@ -15,8 +15,10 @@ use crate::world::World;
 pub struct Access {
     /// A comma-separated list of `host:port`.
     pub address: String,
-    /// The TLS credentials, or `None` for plaintext. A cluster's access has none while the operator's Secret is missing.
+    /// The TLS credentials. A cluster's access has none while the operator's Secret is missing.
     pub credentials: Option<Arc<Credentials>>,
+    /// Whether the listener needs no credentials. Those of a cluster always do.
+    pub is_plaintext: bool,
 }
 
 /// The operator's certificates, in PEM format.
@@ -36,7 +38,7 @@ impl Access {
 
     /// Returns the access to a plaintext listener.
     pub fn plaintext(address: impl Into<String>) -> Access {
-        Access { address: address.into(), credentials: None }
+        Access { address: address.into(), credentials: None, is_plaintext: true }
     }
 }
 
@@ -46,7 +48,7 @@ pub(crate) fn to_cluster(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) 
         None => format!("{}.{namespace}.svc:{}", names::bootstrap_service(cluster), names::REPLICATION_PORT),
         Some(_) => brokers(cluster, inquiry.world),
     };
-    Access { address, credentials: credentials(cluster, inquiry).map(Arc::new) }
+    Access { address, credentials: credentials(cluster, inquiry).map(Arc::new), is_plaintext: false }
 }
 
 /// Returns the addresses of the brokers on one machine, ready brokers first.
@@ -69,7 +71,7 @@ pub(crate) fn to_node(cluster: &str, namespace: &str, pod: &str, inquiry: &Inqui
 pub(crate) fn to_port(cluster: &str, namespace: &str, pod: &str, port: u16, inquiry: &Inquiry<'_>) -> Access {
     let platform = &inquiry.world.platform;
     let address = format!("{}:{}", platform.host(cluster, namespace, pod), platform.port(pod, port));
-    Access { address, credentials: credentials(cluster, inquiry).map(Arc::new) }
+    Access { address, credentials: credentials(cluster, inquiry).map(Arc::new), is_plaintext: false }
 }
 
 /// Returns the stored credentials. Brokers do not yet trust those that the plan is about to write.
