@@ -13,7 +13,7 @@ use crate::unlisted::Keys;
 pub const CLASS: &str = "client.quota.callback.class";
 /// The class of Strimzi's plug-in.
 pub const PLUGIN: &str = "io.strimzi.kafka.quotas.StaticQuotaCallback";
-/// The key that turns the quotas on without naming [`PLUGIN`], with which brokers before 1.0 do not start.
+/// The key that turns the quotas on without naming [`PLUGIN`].
 pub const ENABLE: &str = "ottla.shared.quotas.enable";
 /// The key of [`SharedQuotaConfig::produce_rate`].
 pub const PRODUCE: &str = "client.quota.callback.static.produce";
