@@ -6,7 +6,7 @@ pub const HEARTBEATS_TOPIC: &str = "heartbeats";
 const RUNS_PREFIX: &str = "mm2-offset-runs";
 
 /// Returns whether a topic has the runs of any mirror.
-pub fn is_runs_topic(topic: &str) -> bool {
+fn is_runs_topic(topic: &str) -> bool {
     topic.starts_with(RUNS_PREFIX) && topic.ends_with("internal")
 }
 

@@ -98,7 +98,7 @@ fn decide_retention<'a>(
 }
 
 /// Returns whether a limit is lower than another, or a cleanup policy removes records that another keeps.
-pub fn keeps_less(one: &str, other: &str) -> bool {
+fn keeps_less(one: &str, other: &str) -> bool {
     let limit = |text: &str| text.trim().parse::<i64>().map(|limit| if limit < 0 { i64::MAX } else { limit });
     match (limit(one), limit(other)) {
         (Ok(one), Ok(other)) => one < other,
