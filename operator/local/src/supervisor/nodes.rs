@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use ottla_crds::Kind;
 use ottla_crds::raw::Kafka;
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
@@ -135,6 +136,8 @@ impl Supervisor {
             for pod in pods {
                 terminate(namespace, &mut self.processes, &home, &pod);
             }
+            // As on Kubernetes, a Kafka that returns learns of its past only from the claims.
+            namespace.objects.remove_owned(ObjectKind::ConfigMap, Kind::Kafka, &[name.as_str()].into());
         }
     }
 }

@@ -136,6 +136,8 @@ fn a_cluster_whose_document_is_deleted_ends_and_comes_back_with_its_data() {
     let local = cluster();
     let other = manifest("kafka.yaml").replace("my-cluster", "other").replace("name: dual-role", "name: one");
     local.write("other.yaml", &other).unwrap();
+    let forever = manifest("kafka.yaml").replace("    config:\n", "    config:\n      log.retention.ms: -1\n");
+    local.write("kafka.yaml", &forever).unwrap();
     start(&local);
     local.await_condition("kafka/other", "Ready", "").unwrap();
     produce(&local, &["--cluster", "my-cluster"], 0..10);
@@ -151,6 +153,7 @@ fn a_cluster_whose_document_is_deleted_ends_and_comes_back_with_its_data() {
         .unwrap();
     local.write("kafka.yaml", &manifest("kafka.yaml")).unwrap();
     await_ready(&local);
+    local.await_condition(KAFKA, "Warning", "omits log.retention.ms=-1, which the cluster keeps").unwrap();
     assert_eq!(consume(&local, &["--cluster", "my-cluster"]), (0..10).collect());
     local.end().unwrap();
 }
