@@ -25,7 +25,7 @@ pub fn begin_with_token(mechanism: ScramMechanism, login: &Login, nonce: &str) -
 
 /// Makes the first message of a login that repeats an earlier one. It fails if the password or its salt has changed.
 pub fn begin_again(user: &str, salted: &SaltedPassword, nonce: &str) -> (Vec<u8>, Begun) {
-    begin_with(salted.mechanism, user, Key::Salted(salted.clone()), nonce, "")
+    begin_with(salted.mechanism, user, Key::Salted(Box::new(salted.clone())), nonce, "")
 }
 
 fn begin_with(mechanism: ScramMechanism, user: &str, key: Key, nonce: &str, extensions: &str) -> (Vec<u8>, Begun) {
@@ -50,7 +50,7 @@ impl core::fmt::Debug for SaltedPassword {
 #[derive(Debug)]
 enum Key {
     Password(Secret),
-    Salted(SaltedPassword),
+    Salted(Box<SaltedPassword>),
 }
 
 /// A client that waits for the server's challenge.
