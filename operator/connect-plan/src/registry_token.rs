@@ -24,8 +24,10 @@ pub(crate) fn add(config: &mut Properties, namespace: &str, platform: &Platform,
         if !config.contains_key(&login) && references.has_entry(&secret, names::REGISTRY_TOKEN_FILE) {
             config.insert(login, format!("operator:{}", names::secret_entry(&secret, names::REGISTRY_TOKEN_FILE)));
         }
-        if !config.contains_key(&trust) && references.has_entry(&secret, names::REGISTRY_CA_FILE) {
-            config.insert(trust, names::secret_entry(&secret, names::REGISTRY_CA_FILE));
+        if references.has_entry(&secret, names::REGISTRY_CA_FILE) {
+            config.entry(trust).or_insert(names::secret_entry(&secret, names::REGISTRY_CA_FILE));
+            // The registry may have got its certificate after the mirror was written.
+            config.entry(url).and_modify(|url| *url = url.replacen("http://", "https://", 1));
         }
     }
 }

@@ -118,8 +118,12 @@ fn a_migration_gets_the_token_only_of_a_registry_in_its_own_namespace() {
         namespace.world.platform = platform;
         namespace.secret("new-registry-credentials", &[("_operator.token", "token"), ("_server-ca.crt", "CA")]);
         namespace.secret("open-registry-credentials", &[]);
-        let objects = namespace.plan(&migration(url)).plan.objects;
-        let secret = objects.iter().find(|object| object.key.name == "my-mirrormaker2-credentials").unwrap();
+        let planned = namespace.plan(&migration(url));
+        let used = if has_token { url.replace("http://", "https://") } else { url.to_owned() };
+        let connectors = planned.connectors.or(planned.held).unwrap();
+        assert_eq!(connectors[0].config["ottla.migration.target.registry.url"], used);
+        let secret =
+            planned.plan.objects.iter().find(|object| object.key.name == "my-mirrormaker2-credentials").unwrap();
         for entry in ["_operator.token", "_server-ca.crt"] {
             let copy = &secret.body["data"][format!("new-registry-credentials_{entry}")];
             assert_eq!(copy.is_string(), has_token, "{url} {entry}");
