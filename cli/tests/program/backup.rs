@@ -120,6 +120,18 @@ async fn fill(shell: &Shell) {
 }
 
 #[test]
+fn a_password_that_a_restore_keeps_is_not_marked_as_that_of_a_kafka_user() {
+    let store = tempfile::tempdir().unwrap();
+    let create =
+        |names: &str| format!("for u in {names}; do echo secret | ottla users create $u --password-file -; done");
+    let (old, _old_broker, _) = secured(&store);
+    old.run(&format!("{} && {BACKUP}", create("ada KafkaUser:ada bob KafkaUser:bob")));
+    let (new, _new_broker, _) = secured(&store);
+    let users = new.run(&format!("{} && {RESTORE} && ottla users list", create("ada")));
+    assert!(users.contains("KafkaUser:bob") && !users.contains("KafkaUser:ada"), "{users}");
+}
+
+#[test]
 fn a_deleted_cluster_is_restored_to_a_point_in_time() {
     const TOPICS: &str = "orders ledger prices recreated newer";
     let (store, runtime) = (tempfile::tempdir().unwrap(), Runtime::new().unwrap());

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use ottla_archive::defaults::KEYS;
 use ottla_archive::manifest::{Acl, Commit, Config, Group, Log, Metadata, Quota, Topic, Topics, User};
 use ottla_client::admin::configs::{Origin, ResourceType};
-use ottla_client::admin::credentials::Credential;
+use ottla_client::admin::credentials::{Credential, MARK_PREFIX};
 use ottla_client::admin::{acls, check};
 use ottla_client::authorization::{Code, Pattern, Permission, Rule};
 use ottla_client::{
@@ -256,7 +256,9 @@ pub(crate) async fn write_users(admin: &mut Admin, metadata: &Metadata) -> Resul
     for User { name, mechanism, iterations, salt, stored_key, server_key } in metadata.users.clone() {
         let mechanism =
             ScramMechanism::from_code(mechanism).with_context(|| format!("user {name} has an unknown mechanism"))?;
-        if !existing.get(&name).is_some_and(|mechanisms| mechanisms.contains(&mechanism)) {
+        // With the mark of another password, the operator would delete the one that stays.
+        let user = name.strip_prefix(MARK_PREFIX).unwrap_or(&name);
+        if !existing.get(user).is_some_and(|mechanisms| mechanisms.contains(&mechanism)) {
             let credential = Credential { salt, stored_key, server_key, iterations };
             admin
                 .set_stored_credential(&name, mechanism, &credential)

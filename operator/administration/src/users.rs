@@ -25,7 +25,6 @@ use ottla_vocabulary::Timestamp;
 use self::brokers::COMPUTED_MAX;
 pub use self::brokers::{KnownUsers, Refused};
 pub(crate) use self::brokers::{change_one, login};
-pub use self::marks::MARK_PREFIX;
 
 /// The most users deleted in one pass, so that a long list of them does not delay the users that are due.
 pub const REMOVALS_MAX: usize = 500;

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use ottla_administration::users::MARK_PREFIX;
 use ottla_client::ScramMechanism;
+use ottla_client::admin::credentials::MARK_PREFIX;
 use ottla_client::authorization::host::ALL_HOSTS;
 use ottla_client::authorization::{Operation, PatternType, Permission, Resource, ResourceType, Rule};
 use ottla_mirror::rights::{Acls, describe};

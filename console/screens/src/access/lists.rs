@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ottla_advice::access::{quota_text, rule_text, user_text};
 use ottla_client::ErrorCode;
 use ottla_client::admin::acls::ALL;
+use ottla_client::admin::credentials::MARK_PREFIX;
 use ottla_client::admin::quotas::{USER, user_entity};
 use ottla_client::authorization::{Resource, Rule};
 use ottla_client::{Admin, ClientError};
@@ -67,7 +68,7 @@ pub(super) async fn users(call: &Call) -> Result<Reply, Problem> {
     // This also proves the right to describe the cluster, without which the KafkaUsers stay hidden.
     let passwords = admin.scram_credentials().await.tried("list the users")?;
     let mut users: BTreeMap<String, UserRow> = BTreeMap::new();
-    for (name, mechanisms) in passwords {
+    for (name, mechanisms) in passwords.into_iter().filter(|(name, _)| !name.starts_with(MARK_PREFIX)) {
         users.entry(format!("User:{name}")).or_default().logins.extend(mechanisms.iter().map(ToString::to_string));
     }
     for rule in listed_rules(&mut admin).await? {

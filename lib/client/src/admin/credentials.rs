@@ -17,6 +17,10 @@ use super::{Admin, check};
 use crate::batch::Answers;
 use crate::error::ClientError;
 
+/// The start of the name of a credential with which Ottla's operator marks a super user whose password comes from a KafkaUser.
+/// The user's name follows. Brokers store it, and no KafkaUser can have such a name.
+pub const MARK_PREFIX: &str = "KafkaUser:";
+
 /// A credential to set, in the form that brokers accept.
 #[derive(Clone, PartialEq, Eq)]
 pub struct NewCredential {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_authorization::{Filter, Permission, Rule};
 use ottla_client::admin::acls::{ALL, exactly};
-use ottla_client::admin::credentials::{Credential, NewCredential};
+use ottla_client::admin::credentials::{Credential, MARK_PREFIX, NewCredential};
 use ottla_client::admin::quotas::{QuotaEntity, USER, user_entity};
 use ottla_client::{Admin, ClientError, Effect};
 use ottla_model::users::name_of;
@@ -221,9 +221,10 @@ impl KnownUsers {
     ) -> Result<Refused, ClientError> {
         let (mut set, mut delete) = (Vec::new(), Vec::new());
         for (name, change) in changes {
+            let user = name.strip_prefix(MARK_PREFIX).unwrap_or(name);
             match &change.password {
                 // The Secret of a refused user is not written, so its clients would not learn the new password.
-                Some(PasswordChange::Set { .. }) if refused.contains_key(name) => {}
+                Some(PasswordChange::Set { .. }) if refused.contains_key(user) => {}
                 Some(PasswordChange::Set { password, salt }) => {
                     set.push((name, password, salt));
                 }

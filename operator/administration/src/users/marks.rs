@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_client::admin::credentials::MARK_PREFIX;
 use ottla_crds::raw::KafkaUser;
 use ottla_model::tenancy::login_of;
 use ottla_plan::model::UserController;
@@ -13,9 +14,6 @@ use ottla_plan::users::{Fresh, PasswordChange, UserChange, UserPlan};
 use ottla_vocabulary::Secret;
 
 use super::KnownUsers;
-
-/// The part of a mark's name before the user's name. Brokers store it, and no KafkaUser can have such a name.
-pub const MARK_PREFIX: &str = "KafkaUser:";
 
 /// Returns whether a user's password comes from a KafkaUser that was a super user.
 pub(super) fn is_marked(known: &KnownUsers, login: &str) -> bool {

@@ -197,6 +197,16 @@ async fn a_super_user_that_is_deleted_while_no_operator_runs_loses_its_password(
 }
 
 #[tokio::test]
+async fn a_refused_user_does_not_take_the_password_of_an_administrator_with_it() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    broker.state().passwords.insert("admin".to_owned(), b"set by hand".into());
+    broker.state().refused = Some("User:admin");
+    server.state().apply("admin", &spec("scram-sha-512"));
+    operate(&server, &broker, server.until(|state: &State| state.resources["admin"]["status"].is_object())).await;
+    assert_eq!(Vec::from_iter(broker.state().passwords.keys()), ["admin"]);
+}
+
+#[tokio::test]
 async fn a_refusal_is_reported_on_the_affected_user_only() {
     let (server, broker) = (Server::start().await, Broker::start().await);
     broker.state().refused = Some("User:CN=odd");
