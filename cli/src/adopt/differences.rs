@@ -66,7 +66,8 @@ const DIFFERENCES: &[Difference] = &[
             keys.iter().any(|key| cluster.spec.cluster().setting(key).is_none())
         },
         "New topics get up to three replicas. After the confirmation, three brokers get a min.insync.replicas of 2, \
-         unless a topic has two replicas. To prevent that, set default.replication.factor and min.insync.replicas to 1.",
+         except for topics with two replicas. To prevent that, set default.replication.factor and min.insync.replicas \
+         to 1.",
     ),
     (
         "deleted topics",
