@@ -118,9 +118,10 @@ fn a_migration_gets_the_token_only_of_a_registry_in_its_own_namespace() {
         namespace.world.platform = platform;
         namespace.secret("new-registry-credentials", &[("_operator.token", "token"), ("_server-ca.crt", "CA")]);
         namespace.secret("open-registry-credentials", &[]);
-        let planned = namespace.plan(&migration(url));
+        // Connectors are planned only once the workers have their files.
+        let planned = namespace.converge(&mut migration(url)).pop().unwrap();
         let used = if has_token { url.replace("http://", "https://") } else { url.to_owned() };
-        let connectors = planned.connectors.or(planned.held).unwrap();
+        let connectors = planned.connectors.unwrap();
         assert_eq!(connectors[0].config["ottla.migration.target.registry.url"], used);
         let secret =
             planned.plan.objects.iter().find(|object| object.key.name == "my-mirrormaker2-credentials").unwrap();
