@@ -80,7 +80,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     program::raise_file_limit();
     let runtime = program::runtime().context("start the runtime")?;
     let served = runtime.block_on(Box::pin(async {
-        let mode = Mode { finds_clusters: is_local, needs_key: true };
+        let mode = Mode { finds_clusters: is_local, needs_key: true, resolver: None };
         let (console, socket) = Console::open(&keys, mode, program::stop_on_signal(false)?)?;
         print_line(&console.address_with_key(KeyUse::Always));
         print_error(

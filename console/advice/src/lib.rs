@@ -24,7 +24,7 @@ pub mod zones;
 pub use cluster::{ClusterFacts, inspect_cluster};
 pub use group::{GroupFacts, inspect_group};
 pub use report::{Fact, Finding, Gap, Kind, Lead, Report, Seen, Severity, Since};
-pub use words::{count, duration, list};
+pub use words::{count, duration, list, quoted};
 
 /// A partition by its topic and number.
 pub type PartitionName = (String, i32);

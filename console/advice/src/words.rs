@@ -52,7 +52,7 @@ pub(crate) fn partition((topic, number): &PartitionName) -> String {
 }
 
 /// Returns a name as one word of a shell command.
-pub(crate) fn quoted(name: &str) -> String {
+pub fn quoted(name: &str) -> String {
     let is_plain = name.chars().all(|one| one.is_ascii_alphanumeric() || "._-".contains(one));
     if is_plain && !name.is_empty() { name.to_owned() } else { format!("'{}'", name.replace('\'', r"'\''")) }
 }

@@ -35,6 +35,8 @@ pub(crate) struct Config {
     pub(crate) clusters: Vec<String>,
     /// The keys after `cluster.`. They also apply to clusters that are found at run time.
     pub(crate) of_clusters: Properties,
+    /// See [`Mode::resolver`](crate::Mode::resolver).
+    pub(crate) resolver: Option<std::sync::Arc<dyn ottla_client::Resolver>>,
 }
 
 /// The ways to log in. Without any, the console acts as its own Kafka user.
@@ -66,6 +68,7 @@ impl Config {
                 .convert("clusters", "a list of names of letters, digits, - and _", names)?
                 .unwrap_or_default(),
             of_clusters: keys.under("cluster.", |_, _| true),
+            resolver: None,
             listener,
             methods,
         };

@@ -75,12 +75,14 @@ pub struct Console {
 }
 
 /// How a console is run.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Mode {
     /// True if the caller supplies clusters by [`Console::set_found`], so that the properties need not have any.
     pub finds_clusters: bool,
     /// True if a visitor needs a key from [`Console::address_with_key`].
     pub needs_key: bool,
+    /// The way to the brokers, if their addresses cannot be reached from here.
+    pub resolver: Option<Arc<dyn ottla_client::Resolver>>,
 }
 
 /// Runs a console until SIGTERM or SIGINT. It starts its own log and runtime.
@@ -92,7 +94,7 @@ async fn serve(properties: Properties, stop: Stop) -> Result<()> {
     let keys = Keys::new(properties);
     let kubernetes = ottla_console_kubernetes::Settings::read(&keys)?;
     let (console, socket) =
-        Console::open(&keys, Mode { finds_clusters: kubernetes.is_some(), needs_key: false }, stop)?;
+        Console::open(&keys, Mode { finds_clusters: kubernetes.is_some(), ..Mode::default() }, stop)?;
     let finding = async {
         let Some(settings) = kubernetes else { return std::future::pending().await };
         let console = Arc::clone(&console);
@@ -110,7 +112,7 @@ impl Console {
     /// # Errors
     /// If a setting is unknown, invalid or unsafe, or the port is taken.
     pub fn open(keys: &Keys, mode: Mode, stop: Stop) -> Result<(Arc<Console>, TcpListener)> {
-        let config = Config::read(keys, mode.finds_clusters)?;
+        let config = Config { resolver: mode.resolver, ..Config::read(keys, mode.finds_clusters)? };
         let provider = config.methods.provider.clone().map(CodeFlow::new);
         let socket = listen(&config.listener)?;
         let console = Console {

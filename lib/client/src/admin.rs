@@ -56,6 +56,8 @@ pub struct Settings {
     pub tokens: Option<std::sync::Arc<dyn crate::TokenSource>>,
     /// The counters of all connections with these settings.
     pub traffic: std::sync::Arc<crate::traffic::Traffic>,
+    /// The way to brokers whose advertised addresses cannot be reached from here.
+    pub resolver: Option<std::sync::Arc<dyn crate::Resolver>>,
 }
 
 impl Default for Settings {
@@ -70,6 +72,7 @@ impl Default for Settings {
             is_token_login: false,
             tokens: None,
             traffic: std::sync::Arc::default(),
+            resolver: None,
         }
     }
 }

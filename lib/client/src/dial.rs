@@ -1,4 +1,4 @@
-//! Opens a TCP connection to a name whose address may be outdated.
+//! Opens a TCP connection to a name whose address may be outdated, or which a [`Resolver`] knows.
 //!
 //! After a pod's restart, DNS caches keep its old address for a while, and packets to that address vanish. So a silent address
 //! stays in the race, while the name's other and newer addresses join it.
@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::net::SocketAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::time::Duration;
 
 use futures::future::{self, Either};
@@ -16,8 +16,23 @@ use tokio::net::{TcpStream, lookup_host};
 /// The time for which the attempts may stay silent before another one is made.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 
+/// The address that a [`Resolver`] is looking for. `None` leaves the name to the system.
+pub type PendingAddress<'a> = Pin<Box<dyn Future<Output = io::Result<Option<SocketAddr>>> + Send + 'a>>;
+
+/// Leads connections to another place than the brokers advertise, such as the entrance of a tunnel.
+pub trait Resolver: std::fmt::Debug + Send + Sync {
+    /// Returns the address to dial for `host:port`. It is asked for each connection, within the timeout for connecting.
+    /// TLS still verifies `host`.
+    fn resolve<'a>(&'a self, address: &'a str) -> PendingAddress<'a>;
+}
+
 /// Connects to `host:port`. The caller limits the time.
-pub(crate) async fn dial(address: &str) -> io::Result<TcpStream> {
+pub(crate) async fn dial(address: &str, resolver: Option<&dyn Resolver>) -> io::Result<TcpStream> {
+    if let Some(resolver) = resolver
+        && let Some(found) = resolver.resolve(address).await?
+    {
+        return TcpStream::connect(found).await;
+    }
     race(|| async move { Ok(lookup_host(address).await?.collect()) }).await
 }
 

@@ -59,6 +59,7 @@ pub mod transaction;
 pub use admin::{Admin, ConfigChange, ConfigEntry, ConfigSource, Effect, NewTopic, Partition, Settings, Topic};
 pub use batch::Answers;
 pub use consumer::{Consumer, ConsumerSettings, Edge, Isolation, MemoryPool, OffsetQuery, Offsets, Start};
+pub use dial::{PendingAddress, Resolver};
 pub use error::ClientError;
 pub use group::{GroupConsumer, GroupProtocol, GroupSettings, Membership, Subscription, TopicSelector};
 pub use metadata::address;

@@ -381,7 +381,7 @@ impl Socket {
 
 /// Connects, and returns the stream with the broker's certificates.
 async fn open(address: &str, settings: &Settings) -> std::io::Result<(Box<dyn Stream>, Vec<Vec<u8>>)> {
-    let stream = dial(address).await?;
+    let stream = dial(address, settings.resolver.as_deref()).await?;
     stream.set_nodelay(true)?;
     sockopt::set_socket_keepalive(&stream, true)?;
     sockopt::set_tcp_keepidle(&stream, KEEPALIVE_IDLE)?;

@@ -62,8 +62,10 @@ impl ClusterConfig {
         let identity = identity.unwrap_or(Identity::Auto);
         let is_shared = identity == Identity::Shared && console.methods.is_required();
         let rules = keys.text("principal.mapping.rules").map(PrincipalRules::parse).transpose();
+        let mut own = Endpoint::read(&kafka, CLIENT_ID).map_err(|why| anyhow!("kafka.{why}"))?;
+        own.settings.resolver.clone_from(&console.resolver);
         let config = ClusterConfig {
-            own: Endpoint::read(&kafka, CLIENT_ID).map_err(|why| anyhow!("kafka.{why}"))?,
+            own,
             listener: SaslListener::read(&keys, "visitor.kafka.", &kafka).map_err(|why| why.to_string()),
             identity,
             principal_rules: rules.map_err(|why| anyhow!("principal.mapping.rules: {why}"))?.unwrap_or_default(),
