@@ -213,6 +213,7 @@ securityContext:
 nodeSelector: {}
 tolerations: []
 affinity: {}
+# If it is empty, the operator's pods are spread over the machines.
 topologySpreadConstraints: []
 priorityClassName: ""
 hostUsers: null

@@ -227,7 +227,9 @@ fn restore_claims(
 
 /// Applies the manifests, and waits for the cluster.
 fn start(kubectl: &Kubectl<'_>, cluster: &str, recovery: &Recovery) -> Result<()> {
-    let has_authority = !kubectl.get(&["secret", &format!("{cluster}-cluster-ca-cert")])?.is_null();
+    // The operator restores the CAs from their copy, which lives as long as the claims.
+    let has_authority = !kubectl.get(&["secret", &format!("{cluster}-cluster-ca-cert")])?.is_null()
+        || !kubectl.get(&["secret", &names::retained_authorities(cluster)])?.is_null();
     // kubectl goes on after an error, and the cluster must not start without one of its pools.
     for manifest in &recovery.manifests {
         kubectl.write("apply", std::slice::from_ref(manifest))?;
@@ -255,7 +257,7 @@ fn start(kubectl: &Kubectl<'_>, cluster: &str, recovery: &Recovery) -> Result<()
         }
         let why =
             status.condition("NotReady").map_or("no operator has seen it", |found| found.message().unwrap_or_default());
-        Ok(status.condition("Ready").is_none().then(|| why.to_owned()))
+        Ok((!status.holds("Ready")).then(|| why.to_owned()))
     });
     started.with_context(|| format!("Kafka {cluster} is restored, but not ready; the operator keeps trying"))?;
     print_line(&format!("{cluster} is ready"));

@@ -67,8 +67,7 @@ where
         bail!("no operator has reported on {subject} in {timeout:?}; check that one serves its namespace and cluster");
     };
     if !status.holds("Ready") {
-        // As in Strimzi, a topic has `Ready=False`, and a user has `NotReady`.
-        let message = status.condition("Ready").or(status.condition("NotReady")).and_then(Condition::message);
+        let message = status.condition("Ready").and_then(Condition::message);
         bail!("{subject} is not ready: {}", message.unwrap_or("see its conditions"));
     }
     Ok(status.clone())

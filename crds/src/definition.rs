@@ -118,6 +118,7 @@ impl Kind {
         let cluster =
             || column("Cluster", "string", ".metadata.labels.strimzi\\.io/cluster", "The cluster that this belongs to");
         let ready = || column("Ready", "string", &condition("Ready"), "Whether the resource is ready");
+        let warnings = || column("Warnings", "string", &condition("Warning"), "Whether the status has warnings");
         let workers = || column("Desired replicas", "integer", ".spec.replicas", "Desired number of workers");
         let servers = || column("Desired replicas", "integer", ".spec.replicas", "Desired number of servers");
         let runtime = || column("Runtime", "string", ".status.runtime", "Whether the native or the Java worker runs");
@@ -133,20 +134,30 @@ impl Kind {
                 ready(),
                 column("Phase", "string", ".status.phase", "What the cluster is doing"),
                 column("Brokers", "string", ".status.readyBrokers", "Number of brokers that are ready, and of all"),
-                column("Warnings", "string", &condition("Warning"), "Whether the status has warnings"),
+                warnings(),
                 column("Kafka version", "string", ".status.kafkaVersion", "Version of Kafka that the brokers speak"),
                 column("Metadata version", "string", ".status.kafkaMetadataVersion", "Version of the metadata log"),
+                wide(column("Offline", "integer", ".status.offlinePartitions", "Partitions without a leader")),
+                wide(column("Under-replicated", "integer", ".status.underReplicatedPartitions", "Partitions that lag")),
+                wide(column("Quorum leader", "integer", ".status.quorumLeader", "The active controller")),
+                // A column of the type `date` cannot show a time in the future.
+                wide(column("Cluster CA expiry", "string", ".status.clusterCaExpiry", "When that CA expires")),
+                wide(column("Clients CA expiry", "string", ".status.clientsCaExpiry", "When that CA expires")),
             ],
             Kind::KafkaNodePool => vec![
                 column("Desired replicas", "integer", ".spec.replicas", "Number of nodes wanted"),
                 column("Roles", "string", ".status.roles", "What the nodes do"),
                 column("NodeIds", "string", ".status.nodeIds", "Ids of the nodes"),
+                cluster(),
+                ready(),
+                warnings(),
             ],
             Kind::KafkaTopic => vec![
                 cluster(),
-                column("Partitions", "integer", ".spec.partitions", "Number of partitions wanted"),
+                column("Partitions", "integer", ".status.partitions", "Number of partitions that the topic has"),
                 column("Replication factor", "integer", ".spec.replicas", "Desired number of replicas"),
                 ready(),
+                wide(column("Desired partitions", "integer", ".spec.partitions", "Number of partitions wanted")),
             ],
             Kind::KafkaUser => vec![
                 cluster(),

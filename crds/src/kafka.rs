@@ -1,7 +1,7 @@
 //! Kafka: a cluster, as every release of Strimzi from 0.8 to 1.2 described it.
 //!
 //! Its definition has four versions, and must fit into the annotation of a client-side apply. So the large sections that
-//! describe pods which Ottla does not run are `shallow`.
+//! describe pods which Ottla does not run are `shallow`, and so is the older of the two fields for affinity.
 
 mod authority;
 mod cluster;

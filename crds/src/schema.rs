@@ -35,7 +35,8 @@ pub enum Schema {
     Free,
     /// Anything.
     Any,
-    /// One of these schemas. The API server accepts anything here, and only the operator validates it.
+    /// One of these schemas. The API server accepts any type here, and only the operator validates all of it. Where
+    /// the choice is between a list and an object, the API server checks the first levels of the list's elements.
     Loose(Vec<Schema>),
     /// A list.
     List(Box<Schema>),
@@ -208,7 +209,16 @@ impl Schema {
             Schema::Object(_) | Schema::PlainMap | Schema::Free => {
                 json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
             }
-            Schema::Any | Schema::Loose(_) => json!({"x-kubernetes-preserve-unknown-fields": true}),
+            Schema::Any => json!({"x-kubernetes-preserve-unknown-fields": true}),
+            Schema::Loose(shapes) => {
+                let mut schema = json!({"x-kubernetes-preserve-unknown-fields": true});
+                // Without a `type`, this applies to lists and leaves other values alone.
+                if let [Schema::List(item), _] = shapes.as_slice() {
+                    schema["items"] = item.render(is_described, levels.min(LOOSE_LEVELS));
+                    keep_unknown_fields(&mut schema["items"]);
+                }
+                schema
+            }
             Schema::List(item) => json!({"type": "array", "items": item.render(is_described, levels)}),
         }
     }
@@ -320,12 +330,13 @@ impl fmt::Display for Bounds {
 
 impl Field {
     /// Returns the description for `kubectl explain`. That shows only fields that the API server validates, so the
-    /// fields of a loose schema are listed in the description.
+    /// other fields of a loose schema are listed in the description.
     fn describe(&self) -> Option<String> {
         let mut text = self.description.clone().unwrap_or_default();
         if let Schema::Loose(shapes) = &self.schema {
             for shape in shapes {
                 text += match shape {
+                    Schema::List(_) if shapes.len() == 2 => continue,
                     Schema::List(_) => "\n\nFields of each element of a list:\n",
                     _ => "\n\nFields of an object:\n",
                 };
@@ -338,6 +349,21 @@ impl Field {
 
 /// Fields are listed down to this depth. Deeper ones would only hide the others.
 const OUTLINE_DEPTH_MAX: usize = 2;
+
+/// The levels of a loose list's elements that the API server checks. More would not fit a client-side apply.
+const LOOSE_LEVELS: usize = 2;
+
+/// Makes the API server keep the fields that a schema lacks. It would drop a misspelled `authentication` in silence unless
+/// the client asks for strict validation, and the operator could not refuse it.
+fn keep_unknown_fields(schema: &mut Value) {
+    if let Some(item) = schema.get_mut("items") {
+        keep_unknown_fields(item);
+    }
+    if let Some(Value::Object(fields)) = schema.get_mut("properties") {
+        fields.values_mut().for_each(keep_unknown_fields);
+        schema["x-kubernetes-preserve-unknown-fields"] = json!(true);
+    }
+}
 
 fn render_object(fields: &[Field], is_described: bool, levels: usize) -> Value {
     let mut properties = Map::new();

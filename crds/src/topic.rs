@@ -44,6 +44,8 @@ pub struct KafkaTopicStatus {
     pub topic_name: Option<String>,
     /// Kafka's id of the topic
     pub topic_id: Option<String>,
+    /// number of partitions that the topic has
+    pub partitions: Option<i64>,
     /// present while the replication factor changes
     pub replicas_change: Option<ReplicasChange>,
     /// the settings for keeping and admitting records that this resource has given the topic, and that are reset if it omits them

@@ -78,3 +78,21 @@ fn every_leaf_allows_its_samples() {
         assert!(matches!(kind.schema(), Schema::Object(_)));
     }
 }
+
+/// The API server shows an empty cell for a path that leads nowhere.
+#[test]
+fn the_columns_show_observed_figures_from_fields_that_exist() {
+    let paths = |kind: Kind| {
+        let columns = kind.definition()["spec"]["versions"][0]["additionalPrinterColumns"].take();
+        let paths = columns.as_array().expect("a list").iter().filter_map(|column| column["jsonPath"].as_str());
+        Vec::from_iter(paths.map(str::to_owned))
+    };
+    for kind in Kind::ALL {
+        for path in paths(kind).iter().filter(|path| !path.starts_with(".metadata") && !path.contains('[')) {
+            assert!(path.split('.').skip(1).try_fold(kind.schema(), Schema::field).is_some(), "{kind:?} lacks {path}");
+        }
+    }
+    assert_eq!(paths(Kind::KafkaTopic)[1], ".status.partitions");
+    assert!(paths(Kind::Kafka).contains(&".status.offlinePartitions".to_owned()));
+    assert!(paths(Kind::KafkaNodePool).iter().any(|path| path.contains("Ready")));
+}

@@ -15,18 +15,23 @@ fn schema(kind: Kind, path: &str) -> Value {
 }
 
 #[test]
-fn the_fields_of_listeners_are_described_although_any_form_is_accepted() {
+fn the_fields_of_listeners_are_described_although_either_form_is_accepted() {
     let listeners = schema(Kind::Kafka, "spec.kafka.listeners");
     let text = listeners["description"].as_str().expect("it is described");
-    for line in [
-        "  name <string> -required-: 1 to 11 lower-case letters and digits",
-        "  tls <boolean> -required-: whether connections are encrypted",
-        "    bootstrap <Object>: the address that clients start with",
-        "  plain <Object>: port 9092, without TLS",
-    ] {
-        assert!(text.lines().any(|described| described == line), "{line} is missing:\n{text}");
+    assert!(text.lines().any(|line| line == "  plain <Object>: port 9092, without TLS"), "{text}");
+    assert!(listeners["type"].is_null(), "the object of older manifests is accepted too");
+    let bootstrap = schema(Kind::Kafka, "spec.kafka.listeners.configuration.bootstrap");
+    assert_eq!(bootstrap["description"], "the address that clients start with");
+}
+
+#[test]
+fn the_api_server_checks_the_types_in_a_listener_and_drops_no_misspelled_field() {
+    assert_eq!(schema(Kind::Kafka, "spec.kafka.listeners.port")["type"], "integer");
+    let listener = &schema(Kind::Kafka, "spec.kafka.listeners")["items"];
+    let fields = &listener["properties"];
+    for object in [listener, &fields["authentication"], &fields["networkPolicyPeers"]["items"]] {
+        assert_eq!(object["x-kubernetes-preserve-unknown-fields"], true, "{object}");
     }
-    assert!(text.len() < 8000, "{} characters are too many to read", text.len());
 }
 
 /// Collects the paths of the fields that lack a description. Kubernetes describes its own structures.

@@ -36,6 +36,18 @@ spec:
       jsonPath: .status.nodeIds
       name: NodeIds
       type: string
+    - description: The cluster that this belongs to
+      jsonPath: .metadata.labels.strimzi\.io/cluster
+      name: Cluster
+      type: string
+    - description: Whether the resource is ready
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - description: Whether the status has warnings
+      jsonPath: .status.conditions[?(@.type=="Warning")].status
+      name: Warnings
+      type: string
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -1290,6 +1302,18 @@ spec:
     - description: Ids of the nodes
       jsonPath: .status.nodeIds
       name: NodeIds
+      type: string
+    - description: The cluster that this belongs to
+      jsonPath: .metadata.labels.strimzi\.io/cluster
+      name: Cluster
+      type: string
+    - description: Whether the resource is ready
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - description: Whether the status has warnings
+      jsonPath: .status.conditions[?(@.type=="Warning")].status
+      name: Warnings
       type: string
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp

@@ -48,6 +48,31 @@ spec:
       jsonPath: .status.kafkaMetadataVersion
       name: Metadata version
       type: string
+    - description: Partitions without a leader
+      jsonPath: .status.offlinePartitions
+      name: Offline
+      priority: 1
+      type: integer
+    - description: Partitions that lag
+      jsonPath: .status.underReplicatedPartitions
+      name: Under-replicated
+      priority: 1
+      type: integer
+    - description: The active controller
+      jsonPath: .status.quorumLeader
+      name: Quorum leader
+      priority: 1
+      type: integer
+    - description: When that CA expires
+      jsonPath: .status.clusterCaExpiry
+      name: Cluster CA expiry
+      priority: 1
+      type: string
+    - description: When that CA expires
+      jsonPath: .status.clientsCaExpiry
+      name: Clients CA expiry
+      priority: 1
+      type: string
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -105,7 +130,7 @@ spec:
                     description: false if you provide the CA, or cert-manager does
                     type: boolean
                   generateSecretOwnerReference:
-                    description: false keeps the CA's Secrets when the cluster is deleted
+                    description: false keeps the CA's Secrets when the cluster is deleted; true deletes them, and keeps no copy with the claims
                     type: boolean
                   renewalDays:
                     description: how long before its expiry a certificate is renewed; 30 by default
@@ -164,7 +189,7 @@ spec:
                     description: false if you provide the CA, or cert-manager does
                     type: boolean
                   generateSecretOwnerReference:
-                    description: false keeps the CA's Secrets when the cluster is deleted
+                    description: false keeps the CA's Secrets when the cluster is deleted; true deletes them, and keeps no copy with the claims
                     type: boolean
                   renewalDays:
                     description: how long before its expiry a certificate is renewed; 30 by default
@@ -950,322 +975,14 @@ spec:
                     description: as in Kubernetes; template.pod.affinity takes precedence
                     properties:
                       nodeAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                preference:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchFields:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            properties:
-                              nodeSelectorTerms:
-                                items:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchFields:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                  type: object
-                                type: array
-                            type: object
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       podAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                podAffinityTerm:
-                                  properties:
-                                    labelSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    matchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    mismatchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    namespaceSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    namespaces:
-                                      items:
-                                        type: string
-                                      type: array
-                                    topologyKey:
-                                      type: string
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                labelSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                matchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                mismatchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                namespaceSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                namespaces:
-                                  items:
-                                    type: string
-                                  type: array
-                                topologyKey:
-                                  type: string
-                              type: object
-                            type: array
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       podAntiAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                podAffinityTerm:
-                                  properties:
-                                    labelSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    matchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    mismatchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    namespaceSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    namespaces:
-                                      items:
-                                        type: string
-                                      type: array
-                                    topologyKey:
-                                      type: string
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                labelSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                matchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                mismatchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                namespaceSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                namespaces:
-                                  items:
-                                    type: string
-                                  type: array
-                                topologyKey:
-                                  type: string
-                              type: object
-                            type: array
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                     type: object
                   authorization:
                     description: authorization of clients
@@ -1433,86 +1150,6 @@ spec:
                     description: |
                       where clients connect: an array, or an object in the oldest versions
 
-                      Fields of each element of a list:
-                        name <string> -required-: 1 to 11 lower-case letters and digits
-                        port <integer> -required-: port inside Kubernetes; 9404 and 9999 are reserved
-                        type <internal | cluster-ip | nodeport | loadbalancer | route | ingress | tlsroute> -required-: how clients reach it; internal is for clients in the same Kubernetes
-                        tls <boolean> -required-: whether connections are encrypted
-                        authentication <Object>: how clients authenticate; without it, everyone may connect
-                          type <tls | scram-sha-512 | oauth | custom> -required-: client certificates, passwords, access tokens, or listenerConfig
-                          sasl <boolean>: custom: uses SASL
-                          listenerConfig <Object>: custom: the listener's settings, by Kafka's keys without their prefix
-                          secrets <[]Object>: custom: mounted below /opt/kafka/custom-authn-secrets
-                          accessTokenIsJwt <boolean>: oauth: false for opaque tokens, which need introspection
-                          checkAccessTokenType <boolean>: oauth: requires the token type Bearer; true by default
-                          checkAudience <boolean>: oauth: requires clientId among the audiences
-                          checkIssuer <boolean>: oauth: requires validIssuerUri; true by default
-                          clientAudience <string>: oauth: audience of tokens for PLAIN clients
-                          clientGrantType <string>: oauth: grant type of tokens for PLAIN clients
-                          clientId <string>: oauth: the brokers' id at the provider
-                          clientScope <string>: oauth: scope of tokens for PLAIN clients
-                          clientSecret <Object>: oauth: the brokers' secret, for introspection
-                          connectTimeoutSeconds <integer>: oauth: 60 by default
-                          customClaimCheck <string>: oauth: a JsonPath filter that tokens must match
-                          disableTlsHostnameVerification <boolean>: oauth: accepts a provider's certificate for another host
-                          enableECDSA <boolean>: no effect: always enabled
-                          enableMetrics <boolean>: no effect: calls are always counted
-                          enableOauthBearer <boolean>: oauth: offers OAUTHBEARER; true by default
-                          enablePlain <boolean>: oauth: offers PLAIN
-                          failFast <boolean>: oauth: a broker does not start without the provider's keys
-                          fallbackUserNameClaim <string>: oauth: used if userNameClaim is missing
-                          fallbackUserNamePrefix <string>: oauth: prefix of such names
-                          groupsClaim <string>: no effect: no authorizer uses groups
-                          groupsClaimDelimiter <string>: no effect: no authorizer uses groups
-                          httpRetries <integer>: oauth: repetitions of a failed call; 0 by default
-                          httpRetryPauseMs <integer>: oauth: pause between them
-                          includeAcceptHeader <boolean>: oauth: sends an Accept header; true by default
-                          introspectionEndpointUri <string>: oauth: asks the provider about each token
-                          jwksEndpointUri <string>: oauth: the keys that verify tokens on the broker
-                          jwksExpirySeconds <integer>: oauth: how long keys stay valid; 360 by default
-                          jwksIgnoreKeyUse <boolean>: oauth: also uses keys not marked for signing
-                          jwksMinRefreshPauseSeconds <integer>: oauth: least time between downloads; 1 by default
-                          jwksRefreshSeconds <integer>: oauth: time between downloads; 300 by default
-                          maxSecondsWithoutReauthentication <integer>: oauth: longest session
-                          readTimeoutSeconds <integer>: oauth: 60 by default
-                          serverBearerTokenLocation <string>: oauth: a file with a token for calling the provider
-                          tlsTrustedCertificates <[]Object>: oauth: the provider's CAs, instead of the public ones
-                          tokenEndpointUri <string>: oauth: exchanges the id and secret of PLAIN clients for tokens
-                          userInfoEndpointUri <string>: oauth: asked for the name if introspection has none
-                          userNameClaim <string>: oauth: the claim with the user's name
-                          userNamePrefix <string>: oauth: prefix of user names
-                          validIssuerUri <string>: oauth: the required issuer
-                          validTokenType <string>: oauth: the token type that introspection must report
-                        networkPolicyPeers <[]Object>: who may connect, as in Kubernetes; everybody when absent
-                          ipBlock <Object>
-                          namespaceSelector <Object>
-                          podSelector <Object>
-                        configuration <Object>: certificates, addresses and limits
-                          brokerCertChainAndKey <Object>: a certificate of your own
-                          bootstrap <Object>: the address that clients start with
-                          brokers <[]Object>: the addresses of single brokers
-                          hostTemplate <string>: host of each broker's Ingress or route, with {nodeId} or {nodePodName}
-                          advertisedHostTemplate <string>: the host that each broker tells clients, in the same form
-                          advertisedPortTemplate <string>: the port that each broker tells clients, such as 9000 + {nodeId}
-                          sharedAddressPortTemplate <string>: puts all brokers behind one load balancer address, each at its own port, such as 9100 + {nodeId}
-                          perBrokerAnnotationsTemplate <Object>: annotations of each broker's Service and route
-                          perBrokerLabelsTemplate <Object>: labels of each broker's Service and route
-                          class <string>: class of the Ingresses or load balancers
-                          externalTrafficPolicy <Local | Cluster>: nodeport, loadbalancer: as in Kubernetes
-                          loadBalancerSourceRanges <[]string>: loadbalancer: as in Kubernetes
-                          finalizers <[]string>: loadbalancer: finalizers of the Services
-                          createBootstrapService <boolean>: loadbalancer: true by default
-                          allocateLoadBalancerNodePorts <boolean>: loadbalancer: as in Kubernetes
-                          publishNotReadyAddresses <boolean>: of the listener's own Services, as in Kubernetes
-                          useServiceDnsDomain <boolean>: internal, cluster-ip: advertises names with the cluster's DNS domain
-                          ipFamilyPolicy <SingleStack | PreferDualStack | RequireDualStack>: of the listener's own Services, as in Kubernetes
-                          ipFamilies <[]IPv4 | IPv6>: of the listener's own Services, as in Kubernetes
-                          maxConnections <integer>: maximum connections per broker
-                          maxConnectionCreationRate <integer>: maximum new connections per broker and second
-                          preferredNodePortAddressType <ExternalDNS | ExternalIP | InternalDNS | InternalIP | Hostname>: nodeport: the address of the machine to advertise
-                          parentRefs <[]Object>: tlsroute: the Gateways, as in Kubernetes
-
-
                       Fields of an object:
                         plain <Object>: port 9092, without TLS
                           authentication <Object>: how clients authenticate
@@ -1529,6 +1166,315 @@ spec:
                           networkPolicyPeers <[]Object>: who may connect, as in Kubernetes
                           configuration <Object>: certificates and addresses
                           overrides <Object>: more addresses
+                    items:
+                      properties:
+                        authentication:
+                          description: how clients authenticate; without it, everyone may connect
+                          properties:
+                            accessTokenIsJwt:
+                              description: 'oauth: false for opaque tokens, which need introspection'
+                              type: boolean
+                            checkAccessTokenType:
+                              description: 'oauth: requires the token type Bearer; true by default'
+                              type: boolean
+                            checkAudience:
+                              description: 'oauth: requires clientId among the audiences'
+                              type: boolean
+                            checkIssuer:
+                              description: 'oauth: requires validIssuerUri; true by default'
+                              type: boolean
+                            clientAudience:
+                              description: 'oauth: audience of tokens for PLAIN clients'
+                              type: string
+                            clientGrantType:
+                              description: 'oauth: grant type of tokens for PLAIN clients'
+                              type: string
+                            clientId:
+                              description: 'oauth: the brokers'' id at the provider'
+                              type: string
+                            clientScope:
+                              description: 'oauth: scope of tokens for PLAIN clients'
+                              type: string
+                            clientSecret:
+                              description: 'oauth: the brokers'' secret, for introspection'
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            connectTimeoutSeconds:
+                              description: 'oauth: 60 by default'
+                              type: integer
+                            customClaimCheck:
+                              description: 'oauth: a JsonPath filter that tokens must match'
+                              type: string
+                            disableTlsHostnameVerification:
+                              description: 'oauth: accepts a provider''s certificate for another host'
+                              type: boolean
+                            enableECDSA:
+                              description: 'no effect: always enabled'
+                              type: boolean
+                            enableMetrics:
+                              description: 'no effect: calls are always counted'
+                              type: boolean
+                            enableOauthBearer:
+                              description: 'oauth: offers OAUTHBEARER; true by default'
+                              type: boolean
+                            enablePlain:
+                              description: 'oauth: offers PLAIN'
+                              type: boolean
+                            failFast:
+                              description: 'oauth: a broker does not start without the provider''s keys'
+                              type: boolean
+                            fallbackUserNameClaim:
+                              description: 'oauth: used if userNameClaim is missing'
+                              type: string
+                            fallbackUserNamePrefix:
+                              description: 'oauth: prefix of such names'
+                              type: string
+                            groupsClaim:
+                              description: 'no effect: no authorizer uses groups'
+                              type: string
+                            groupsClaimDelimiter:
+                              description: 'no effect: no authorizer uses groups'
+                              type: string
+                            httpRetries:
+                              description: 'oauth: repetitions of a failed call; 0 by default'
+                              type: integer
+                            httpRetryPauseMs:
+                              description: 'oauth: pause between them'
+                              type: integer
+                            includeAcceptHeader:
+                              description: 'oauth: sends an Accept header; true by default'
+                              type: boolean
+                            introspectionEndpointUri:
+                              description: 'oauth: asks the provider about each token'
+                              type: string
+                            jwksEndpointUri:
+                              description: 'oauth: the keys that verify tokens on the broker'
+                              type: string
+                            jwksExpirySeconds:
+                              description: 'oauth: how long keys stay valid; 360 by default'
+                              minimum: 1
+                              type: integer
+                            jwksIgnoreKeyUse:
+                              description: 'oauth: also uses keys not marked for signing'
+                              type: boolean
+                            jwksMinRefreshPauseSeconds:
+                              description: 'oauth: least time between downloads; 1 by default'
+                              minimum: 0
+                              type: integer
+                            jwksRefreshSeconds:
+                              description: 'oauth: time between downloads; 300 by default'
+                              minimum: 1
+                              type: integer
+                            listenerConfig:
+                              description: 'custom: the listener''s settings, by Kafka''s keys without their prefix'
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            maxSecondsWithoutReauthentication:
+                              description: 'oauth: longest session'
+                              type: integer
+                            readTimeoutSeconds:
+                              description: 'oauth: 60 by default'
+                              type: integer
+                            sasl:
+                              description: 'custom: uses SASL'
+                              type: boolean
+                            secrets:
+                              description: 'custom: mounted below /opt/kafka/custom-authn-secrets'
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            serverBearerTokenLocation:
+                              description: 'oauth: a file with a token for calling the provider'
+                              type: string
+                            tlsTrustedCertificates:
+                              description: 'oauth: the provider''s CAs, instead of the public ones'
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            tokenEndpointUri:
+                              description: 'oauth: exchanges the id and secret of PLAIN clients for tokens'
+                              type: string
+                            type:
+                              description: client certificates, passwords, access tokens, or listenerConfig
+                              enum:
+                              - tls
+                              - scram-sha-512
+                              - oauth
+                              - custom
+                              type: string
+                            userInfoEndpointUri:
+                              description: 'oauth: asked for the name if introspection has none'
+                              type: string
+                            userNameClaim:
+                              description: 'oauth: the claim with the user''s name'
+                              type: string
+                            userNamePrefix:
+                              description: 'oauth: prefix of user names'
+                              type: string
+                            validIssuerUri:
+                              description: 'oauth: the required issuer'
+                              type: string
+                            validTokenType:
+                              description: 'oauth: the token type that introspection must report'
+                              type: string
+                          required:
+                          - type
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        configuration:
+                          description: certificates, addresses and limits
+                          properties:
+                            advertisedHostTemplate:
+                              description: the host that each broker tells clients, in the same form
+                              type: string
+                            advertisedPortTemplate:
+                              description: the port that each broker tells clients, such as 9000 + {nodeId}
+                              type: string
+                            allocateLoadBalancerNodePorts:
+                              description: 'loadbalancer: as in Kubernetes'
+                              type: boolean
+                            bootstrap:
+                              description: the address that clients start with
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            brokerCertChainAndKey:
+                              description: a certificate of your own
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            brokers:
+                              description: the addresses of single brokers
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            class:
+                              description: class of the Ingresses or load balancers
+                              type: string
+                            createBootstrapService:
+                              description: 'loadbalancer: true by default'
+                              type: boolean
+                            externalTrafficPolicy:
+                              description: 'nodeport, loadbalancer: as in Kubernetes'
+                              enum:
+                              - Local
+                              - Cluster
+                              type: string
+                            finalizers:
+                              description: 'loadbalancer: finalizers of the Services'
+                              items:
+                                type: string
+                              type: array
+                            hostTemplate:
+                              description: host of each broker's Ingress or route, with {nodeId} or {nodePodName}
+                              type: string
+                            ipFamilies:
+                              description: of the listener's own Services, as in Kubernetes
+                              items:
+                                enum:
+                                - IPv4
+                                - IPv6
+                                type: string
+                              type: array
+                            ipFamilyPolicy:
+                              description: of the listener's own Services, as in Kubernetes
+                              enum:
+                              - SingleStack
+                              - PreferDualStack
+                              - RequireDualStack
+                              type: string
+                            loadBalancerSourceRanges:
+                              description: 'loadbalancer: as in Kubernetes'
+                              items:
+                                type: string
+                              type: array
+                            maxConnectionCreationRate:
+                              description: maximum new connections per broker and second
+                              type: integer
+                            maxConnections:
+                              description: maximum connections per broker
+                              type: integer
+                            parentRefs:
+                              description: 'tlsroute: the Gateways, as in Kubernetes'
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            perBrokerAnnotationsTemplate:
+                              description: annotations of each broker's Service and route
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            perBrokerLabelsTemplate:
+                              description: labels of each broker's Service and route
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            preferredNodePortAddressType:
+                              description: 'nodeport: the address of the machine to advertise'
+                              enum:
+                              - ExternalDNS
+                              - ExternalIP
+                              - InternalDNS
+                              - InternalIP
+                              - Hostname
+                              type: string
+                            publishNotReadyAddresses:
+                              description: of the listener's own Services, as in Kubernetes
+                              type: boolean
+                            sharedAddressPortTemplate:
+                              description: puts all brokers behind one load balancer address, each at its own port, such as 9100 + {nodeId}
+                              type: string
+                            useServiceDnsDomain:
+                              description: 'internal, cluster-ip: advertises names with the cluster''s DNS domain'
+                              type: boolean
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        name:
+                          description: 1 to 11 lower-case letters and digits
+                          pattern: ^[a-z0-9]{1,11}$
+                          type: string
+                        networkPolicyPeers:
+                          description: who may connect, as in Kubernetes; everybody when absent
+                          items:
+                            properties:
+                              ipBlock:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              namespaceSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              podSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        port:
+                          description: port inside Kubernetes; 9404 and 9999 are reserved
+                          maximum: 65535
+                          minimum: 9092
+                          type: integer
+                        tls:
+                          description: whether connections are encrypted
+                          type: boolean
+                        type:
+                          description: how clients reach it; internal is for clients in the same Kubernetes
+                          enum:
+                          - internal
+                          - cluster-ip
+                          - nodeport
+                          - loadbalancer
+                          - route
+                          - ingress
+                          - tlsroute
+                          type: string
+                      required:
+                      - name
+                      - port
+                      - type
+                      - tls
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
                     description: timing of the probe, as in Kubernetes
@@ -3653,6 +3599,12 @@ spec:
                     - RebalanceOnImbalance
                     type: string
                 type: object
+              clientsCaExpiry:
+                description: when the certificate of the clients CA expires
+                type: string
+              clusterCaExpiry:
+                description: when the certificate of the cluster CA expires
+                type: string
               clusterId:
                 description: Kafka's id of the cluster
                 type: string
@@ -3736,12 +3688,18 @@ spec:
               observedGeneration:
                 description: the generation of the spec that this status describes
                 type: integer
+              offlinePartitions:
+                description: partitions without a leader; absent while unknown
+                type: integer
               operatorLastSuccessfulVersion:
                 description: the release of the operator that last found the cluster ready and settled
                 type: string
               phase:
                 description: short description of the state of the cluster
                 type: string
+              quorumLeader:
+                description: node id of the active controller; absent while there is none, or it is unknown
+                type: integer
               readyBrokers:
                 description: ready and total brokers, such as 1/1
                 type: string
@@ -3753,6 +3711,9 @@ spec:
               release:
                 description: the release of Ottla that the nodes run; it changes when an upgrade has ended
                 type: string
+              underReplicatedPartitions:
+                description: partitions with a replica that is out of sync; absent while unknown
+                type: integer
             type: object
         type: object
     served: true
@@ -3783,6 +3744,31 @@ spec:
     - description: Version of the metadata log
       jsonPath: .status.kafkaMetadataVersion
       name: Metadata version
+      type: string
+    - description: Partitions without a leader
+      jsonPath: .status.offlinePartitions
+      name: Offline
+      priority: 1
+      type: integer
+    - description: Partitions that lag
+      jsonPath: .status.underReplicatedPartitions
+      name: Under-replicated
+      priority: 1
+      type: integer
+    - description: The active controller
+      jsonPath: .status.quorumLeader
+      name: Quorum leader
+      priority: 1
+      type: integer
+    - description: When that CA expires
+      jsonPath: .status.clusterCaExpiry
+      name: Cluster CA expiry
+      priority: 1
+      type: string
+    - description: When that CA expires
+      jsonPath: .status.clientsCaExpiry
+      name: Clients CA expiry
+      priority: 1
       type: string
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
@@ -4521,322 +4507,14 @@ spec:
                   affinity:
                     properties:
                       nodeAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                preference:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchFields:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            properties:
-                              nodeSelectorTerms:
-                                items:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchFields:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                  type: object
-                                type: array
-                            type: object
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       podAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                podAffinityTerm:
-                                  properties:
-                                    labelSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    matchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    mismatchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    namespaceSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    namespaces:
-                                      items:
-                                        type: string
-                                      type: array
-                                    topologyKey:
-                                      type: string
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                labelSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                matchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                mismatchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                namespaceSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                namespaces:
-                                  items:
-                                    type: string
-                                  type: array
-                                topologyKey:
-                                  type: string
-                              type: object
-                            type: array
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       podAntiAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                podAffinityTerm:
-                                  properties:
-                                    labelSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    matchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    mismatchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    namespaceSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    namespaces:
-                                      items:
-                                        type: string
-                                      type: array
-                                    topologyKey:
-                                      type: string
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                labelSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                matchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                mismatchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                namespaceSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                namespaces:
-                                  items:
-                                    type: string
-                                  type: array
-                                topologyKey:
-                                  type: string
-                              type: object
-                            type: array
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                     type: object
                   authorization:
                     properties:
@@ -4959,6 +4637,241 @@ spec:
                         type: array
                     type: object
                   listeners:
+                    items:
+                      properties:
+                        authentication:
+                          properties:
+                            accessTokenIsJwt:
+                              type: boolean
+                            checkAccessTokenType:
+                              type: boolean
+                            checkAudience:
+                              type: boolean
+                            checkIssuer:
+                              type: boolean
+                            clientAudience:
+                              type: string
+                            clientGrantType:
+                              type: string
+                            clientId:
+                              type: string
+                            clientScope:
+                              type: string
+                            clientSecret:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            connectTimeoutSeconds:
+                              type: integer
+                            customClaimCheck:
+                              type: string
+                            disableTlsHostnameVerification:
+                              type: boolean
+                            enableECDSA:
+                              type: boolean
+                            enableMetrics:
+                              type: boolean
+                            enableOauthBearer:
+                              type: boolean
+                            enablePlain:
+                              type: boolean
+                            failFast:
+                              type: boolean
+                            fallbackUserNameClaim:
+                              type: string
+                            fallbackUserNamePrefix:
+                              type: string
+                            groupsClaim:
+                              type: string
+                            groupsClaimDelimiter:
+                              type: string
+                            httpRetries:
+                              type: integer
+                            httpRetryPauseMs:
+                              type: integer
+                            includeAcceptHeader:
+                              type: boolean
+                            introspectionEndpointUri:
+                              type: string
+                            jwksEndpointUri:
+                              type: string
+                            jwksExpirySeconds:
+                              minimum: 1
+                              type: integer
+                            jwksIgnoreKeyUse:
+                              type: boolean
+                            jwksMinRefreshPauseSeconds:
+                              minimum: 0
+                              type: integer
+                            jwksRefreshSeconds:
+                              minimum: 1
+                              type: integer
+                            listenerConfig:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            maxSecondsWithoutReauthentication:
+                              type: integer
+                            readTimeoutSeconds:
+                              type: integer
+                            sasl:
+                              type: boolean
+                            secrets:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            serverBearerTokenLocation:
+                              type: string
+                            tlsTrustedCertificates:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            tokenEndpointUri:
+                              type: string
+                            type:
+                              enum:
+                              - tls
+                              - scram-sha-512
+                              - oauth
+                              - custom
+                              type: string
+                            userInfoEndpointUri:
+                              type: string
+                            userNameClaim:
+                              type: string
+                            userNamePrefix:
+                              type: string
+                            validIssuerUri:
+                              type: string
+                            validTokenType:
+                              type: string
+                          required:
+                          - type
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        configuration:
+                          properties:
+                            advertisedHostTemplate:
+                              type: string
+                            advertisedPortTemplate:
+                              type: string
+                            allocateLoadBalancerNodePorts:
+                              type: boolean
+                            bootstrap:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            brokerCertChainAndKey:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            brokers:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            class:
+                              type: string
+                            createBootstrapService:
+                              type: boolean
+                            externalTrafficPolicy:
+                              enum:
+                              - Local
+                              - Cluster
+                              type: string
+                            finalizers:
+                              items:
+                                type: string
+                              type: array
+                            hostTemplate:
+                              type: string
+                            ipFamilies:
+                              items:
+                                enum:
+                                - IPv4
+                                - IPv6
+                                type: string
+                              type: array
+                            ipFamilyPolicy:
+                              enum:
+                              - SingleStack
+                              - PreferDualStack
+                              - RequireDualStack
+                              type: string
+                            loadBalancerSourceRanges:
+                              items:
+                                type: string
+                              type: array
+                            maxConnectionCreationRate:
+                              type: integer
+                            maxConnections:
+                              type: integer
+                            parentRefs:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            perBrokerAnnotationsTemplate:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            perBrokerLabelsTemplate:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            preferredNodePortAddressType:
+                              enum:
+                              - ExternalDNS
+                              - ExternalIP
+                              - InternalDNS
+                              - InternalIP
+                              - Hostname
+                              type: string
+                            publishNotReadyAddresses:
+                              type: boolean
+                            sharedAddressPortTemplate:
+                              type: string
+                            useServiceDnsDomain:
+                              type: boolean
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        name:
+                          pattern: ^[a-z0-9]{1,11}$
+                          type: string
+                        networkPolicyPeers:
+                          items:
+                            properties:
+                              ipBlock:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              namespaceSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              podSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        port:
+                          maximum: 65535
+                          minimum: 9092
+                          type: integer
+                        tls:
+                          type: boolean
+                        type:
+                          enum:
+                          - internal
+                          - cluster-ip
+                          - nodeport
+                          - loadbalancer
+                          - route
+                          - ingress
+                          - tlsroute
+                          type: string
+                      required:
+                      - name
+                      - port
+                      - type
+                      - tls
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
                     properties:
@@ -6845,6 +6758,10 @@ spec:
                     - RebalanceOnImbalance
                     type: string
                 type: object
+              clientsCaExpiry:
+                type: string
+              clusterCaExpiry:
+                type: string
               clusterId:
                 type: string
               clusterSecurity:
@@ -6911,10 +6828,14 @@ spec:
                 type: array
               observedGeneration:
                 type: integer
+              offlinePartitions:
+                type: integer
               operatorLastSuccessfulVersion:
                 type: string
               phase:
                 type: string
+              quorumLeader:
+                type: integer
               readyBrokers:
                 type: string
               registeredNodeIds:
@@ -6923,6 +6844,8 @@ spec:
                 type: array
               release:
                 type: string
+              underReplicatedPartitions:
+                type: integer
             type: object
         type: object
     served: true
@@ -6953,6 +6876,31 @@ spec:
     - description: Version of the metadata log
       jsonPath: .status.kafkaMetadataVersion
       name: Metadata version
+      type: string
+    - description: Partitions without a leader
+      jsonPath: .status.offlinePartitions
+      name: Offline
+      priority: 1
+      type: integer
+    - description: Partitions that lag
+      jsonPath: .status.underReplicatedPartitions
+      name: Under-replicated
+      priority: 1
+      type: integer
+    - description: The active controller
+      jsonPath: .status.quorumLeader
+      name: Quorum leader
+      priority: 1
+      type: integer
+    - description: When that CA expires
+      jsonPath: .status.clusterCaExpiry
+      name: Cluster CA expiry
+      priority: 1
+      type: string
+    - description: When that CA expires
+      jsonPath: .status.clientsCaExpiry
+      name: Clients CA expiry
+      priority: 1
       type: string
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
@@ -7691,322 +7639,14 @@ spec:
                   affinity:
                     properties:
                       nodeAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                preference:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchFields:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            properties:
-                              nodeSelectorTerms:
-                                items:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchFields:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                  type: object
-                                type: array
-                            type: object
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       podAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                podAffinityTerm:
-                                  properties:
-                                    labelSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    matchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    mismatchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    namespaceSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    namespaces:
-                                      items:
-                                        type: string
-                                      type: array
-                                    topologyKey:
-                                      type: string
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                labelSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                matchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                mismatchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                namespaceSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                namespaces:
-                                  items:
-                                    type: string
-                                  type: array
-                                topologyKey:
-                                  type: string
-                              type: object
-                            type: array
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       podAntiAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                podAffinityTerm:
-                                  properties:
-                                    labelSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    matchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    mismatchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    namespaceSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    namespaces:
-                                      items:
-                                        type: string
-                                      type: array
-                                    topologyKey:
-                                      type: string
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                labelSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                matchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                mismatchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                namespaceSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                namespaces:
-                                  items:
-                                    type: string
-                                  type: array
-                                topologyKey:
-                                  type: string
-                              type: object
-                            type: array
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                     type: object
                   authorization:
                     properties:
@@ -8129,6 +7769,241 @@ spec:
                         type: array
                     type: object
                   listeners:
+                    items:
+                      properties:
+                        authentication:
+                          properties:
+                            accessTokenIsJwt:
+                              type: boolean
+                            checkAccessTokenType:
+                              type: boolean
+                            checkAudience:
+                              type: boolean
+                            checkIssuer:
+                              type: boolean
+                            clientAudience:
+                              type: string
+                            clientGrantType:
+                              type: string
+                            clientId:
+                              type: string
+                            clientScope:
+                              type: string
+                            clientSecret:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            connectTimeoutSeconds:
+                              type: integer
+                            customClaimCheck:
+                              type: string
+                            disableTlsHostnameVerification:
+                              type: boolean
+                            enableECDSA:
+                              type: boolean
+                            enableMetrics:
+                              type: boolean
+                            enableOauthBearer:
+                              type: boolean
+                            enablePlain:
+                              type: boolean
+                            failFast:
+                              type: boolean
+                            fallbackUserNameClaim:
+                              type: string
+                            fallbackUserNamePrefix:
+                              type: string
+                            groupsClaim:
+                              type: string
+                            groupsClaimDelimiter:
+                              type: string
+                            httpRetries:
+                              type: integer
+                            httpRetryPauseMs:
+                              type: integer
+                            includeAcceptHeader:
+                              type: boolean
+                            introspectionEndpointUri:
+                              type: string
+                            jwksEndpointUri:
+                              type: string
+                            jwksExpirySeconds:
+                              minimum: 1
+                              type: integer
+                            jwksIgnoreKeyUse:
+                              type: boolean
+                            jwksMinRefreshPauseSeconds:
+                              minimum: 0
+                              type: integer
+                            jwksRefreshSeconds:
+                              minimum: 1
+                              type: integer
+                            listenerConfig:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            maxSecondsWithoutReauthentication:
+                              type: integer
+                            readTimeoutSeconds:
+                              type: integer
+                            sasl:
+                              type: boolean
+                            secrets:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            serverBearerTokenLocation:
+                              type: string
+                            tlsTrustedCertificates:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            tokenEndpointUri:
+                              type: string
+                            type:
+                              enum:
+                              - tls
+                              - scram-sha-512
+                              - oauth
+                              - custom
+                              type: string
+                            userInfoEndpointUri:
+                              type: string
+                            userNameClaim:
+                              type: string
+                            userNamePrefix:
+                              type: string
+                            validIssuerUri:
+                              type: string
+                            validTokenType:
+                              type: string
+                          required:
+                          - type
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        configuration:
+                          properties:
+                            advertisedHostTemplate:
+                              type: string
+                            advertisedPortTemplate:
+                              type: string
+                            allocateLoadBalancerNodePorts:
+                              type: boolean
+                            bootstrap:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            brokerCertChainAndKey:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            brokers:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            class:
+                              type: string
+                            createBootstrapService:
+                              type: boolean
+                            externalTrafficPolicy:
+                              enum:
+                              - Local
+                              - Cluster
+                              type: string
+                            finalizers:
+                              items:
+                                type: string
+                              type: array
+                            hostTemplate:
+                              type: string
+                            ipFamilies:
+                              items:
+                                enum:
+                                - IPv4
+                                - IPv6
+                                type: string
+                              type: array
+                            ipFamilyPolicy:
+                              enum:
+                              - SingleStack
+                              - PreferDualStack
+                              - RequireDualStack
+                              type: string
+                            loadBalancerSourceRanges:
+                              items:
+                                type: string
+                              type: array
+                            maxConnectionCreationRate:
+                              type: integer
+                            maxConnections:
+                              type: integer
+                            parentRefs:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            perBrokerAnnotationsTemplate:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            perBrokerLabelsTemplate:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            preferredNodePortAddressType:
+                              enum:
+                              - ExternalDNS
+                              - ExternalIP
+                              - InternalDNS
+                              - InternalIP
+                              - Hostname
+                              type: string
+                            publishNotReadyAddresses:
+                              type: boolean
+                            sharedAddressPortTemplate:
+                              type: string
+                            useServiceDnsDomain:
+                              type: boolean
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        name:
+                          pattern: ^[a-z0-9]{1,11}$
+                          type: string
+                        networkPolicyPeers:
+                          items:
+                            properties:
+                              ipBlock:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              namespaceSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              podSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        port:
+                          maximum: 65535
+                          minimum: 9092
+                          type: integer
+                        tls:
+                          type: boolean
+                        type:
+                          enum:
+                          - internal
+                          - cluster-ip
+                          - nodeport
+                          - loadbalancer
+                          - route
+                          - ingress
+                          - tlsroute
+                          type: string
+                      required:
+                      - name
+                      - port
+                      - type
+                      - tls
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
                     properties:
@@ -10015,6 +9890,10 @@ spec:
                     - RebalanceOnImbalance
                     type: string
                 type: object
+              clientsCaExpiry:
+                type: string
+              clusterCaExpiry:
+                type: string
               clusterId:
                 type: string
               clusterSecurity:
@@ -10081,10 +9960,14 @@ spec:
                 type: array
               observedGeneration:
                 type: integer
+              offlinePartitions:
+                type: integer
               operatorLastSuccessfulVersion:
                 type: string
               phase:
                 type: string
+              quorumLeader:
+                type: integer
               readyBrokers:
                 type: string
               registeredNodeIds:
@@ -10093,6 +9976,8 @@ spec:
                 type: array
               release:
                 type: string
+              underReplicatedPartitions:
+                type: integer
             type: object
         type: object
     served: true
@@ -10123,6 +10008,31 @@ spec:
     - description: Version of the metadata log
       jsonPath: .status.kafkaMetadataVersion
       name: Metadata version
+      type: string
+    - description: Partitions without a leader
+      jsonPath: .status.offlinePartitions
+      name: Offline
+      priority: 1
+      type: integer
+    - description: Partitions that lag
+      jsonPath: .status.underReplicatedPartitions
+      name: Under-replicated
+      priority: 1
+      type: integer
+    - description: The active controller
+      jsonPath: .status.quorumLeader
+      name: Quorum leader
+      priority: 1
+      type: integer
+    - description: When that CA expires
+      jsonPath: .status.clusterCaExpiry
+      name: Cluster CA expiry
+      priority: 1
+      type: string
+    - description: When that CA expires
+      jsonPath: .status.clientsCaExpiry
+      name: Clients CA expiry
+      priority: 1
       type: string
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
@@ -10861,322 +10771,14 @@ spec:
                   affinity:
                     properties:
                       nodeAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                preference:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchFields:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            properties:
-                              nodeSelectorTerms:
-                                items:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchFields:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                  type: object
-                                type: array
-                            type: object
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       podAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                podAffinityTerm:
-                                  properties:
-                                    labelSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    matchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    mismatchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    namespaceSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    namespaces:
-                                      items:
-                                        type: string
-                                      type: array
-                                    topologyKey:
-                                      type: string
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                labelSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                matchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                mismatchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                namespaceSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                namespaces:
-                                  items:
-                                    type: string
-                                  type: array
-                                topologyKey:
-                                  type: string
-                              type: object
-                            type: array
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       podAntiAffinity:
-                        properties:
-                          preferredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                podAffinityTerm:
-                                  properties:
-                                    labelSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    matchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    mismatchLabelKeys:
-                                      items:
-                                        type: string
-                                      type: array
-                                    namespaceSelector:
-                                      properties:
-                                        matchExpressions:
-                                          items:
-                                            properties:
-                                              key:
-                                                type: string
-                                              operator:
-                                                type: string
-                                              values:
-                                                items:
-                                                  type: string
-                                                type: array
-                                            type: object
-                                          type: array
-                                        matchLabels:
-                                          type: object
-                                          x-kubernetes-preserve-unknown-fields: true
-                                      type: object
-                                    namespaces:
-                                      items:
-                                        type: string
-                                      type: array
-                                    topologyKey:
-                                      type: string
-                                  type: object
-                                weight:
-                                  type: integer
-                              type: object
-                            type: array
-                          requiredDuringSchedulingIgnoredDuringExecution:
-                            items:
-                              properties:
-                                labelSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                matchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                mismatchLabelKeys:
-                                  items:
-                                    type: string
-                                  type: array
-                                namespaceSelector:
-                                  properties:
-                                    matchExpressions:
-                                      items:
-                                        properties:
-                                          key:
-                                            type: string
-                                          operator:
-                                            type: string
-                                          values:
-                                            items:
-                                              type: string
-                                            type: array
-                                        type: object
-                                      type: array
-                                    matchLabels:
-                                      type: object
-                                      x-kubernetes-preserve-unknown-fields: true
-                                  type: object
-                                namespaces:
-                                  items:
-                                    type: string
-                                  type: array
-                                topologyKey:
-                                  type: string
-                              type: object
-                            type: array
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                     type: object
                   authorization:
                     properties:
@@ -11299,6 +10901,241 @@ spec:
                         type: array
                     type: object
                   listeners:
+                    items:
+                      properties:
+                        authentication:
+                          properties:
+                            accessTokenIsJwt:
+                              type: boolean
+                            checkAccessTokenType:
+                              type: boolean
+                            checkAudience:
+                              type: boolean
+                            checkIssuer:
+                              type: boolean
+                            clientAudience:
+                              type: string
+                            clientGrantType:
+                              type: string
+                            clientId:
+                              type: string
+                            clientScope:
+                              type: string
+                            clientSecret:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            connectTimeoutSeconds:
+                              type: integer
+                            customClaimCheck:
+                              type: string
+                            disableTlsHostnameVerification:
+                              type: boolean
+                            enableECDSA:
+                              type: boolean
+                            enableMetrics:
+                              type: boolean
+                            enableOauthBearer:
+                              type: boolean
+                            enablePlain:
+                              type: boolean
+                            failFast:
+                              type: boolean
+                            fallbackUserNameClaim:
+                              type: string
+                            fallbackUserNamePrefix:
+                              type: string
+                            groupsClaim:
+                              type: string
+                            groupsClaimDelimiter:
+                              type: string
+                            httpRetries:
+                              type: integer
+                            httpRetryPauseMs:
+                              type: integer
+                            includeAcceptHeader:
+                              type: boolean
+                            introspectionEndpointUri:
+                              type: string
+                            jwksEndpointUri:
+                              type: string
+                            jwksExpirySeconds:
+                              minimum: 1
+                              type: integer
+                            jwksIgnoreKeyUse:
+                              type: boolean
+                            jwksMinRefreshPauseSeconds:
+                              minimum: 0
+                              type: integer
+                            jwksRefreshSeconds:
+                              minimum: 1
+                              type: integer
+                            listenerConfig:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            maxSecondsWithoutReauthentication:
+                              type: integer
+                            readTimeoutSeconds:
+                              type: integer
+                            sasl:
+                              type: boolean
+                            secrets:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            serverBearerTokenLocation:
+                              type: string
+                            tlsTrustedCertificates:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            tokenEndpointUri:
+                              type: string
+                            type:
+                              enum:
+                              - tls
+                              - scram-sha-512
+                              - oauth
+                              - custom
+                              type: string
+                            userInfoEndpointUri:
+                              type: string
+                            userNameClaim:
+                              type: string
+                            userNamePrefix:
+                              type: string
+                            validIssuerUri:
+                              type: string
+                            validTokenType:
+                              type: string
+                          required:
+                          - type
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        configuration:
+                          properties:
+                            advertisedHostTemplate:
+                              type: string
+                            advertisedPortTemplate:
+                              type: string
+                            allocateLoadBalancerNodePorts:
+                              type: boolean
+                            bootstrap:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            brokerCertChainAndKey:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            brokers:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            class:
+                              type: string
+                            createBootstrapService:
+                              type: boolean
+                            externalTrafficPolicy:
+                              enum:
+                              - Local
+                              - Cluster
+                              type: string
+                            finalizers:
+                              items:
+                                type: string
+                              type: array
+                            hostTemplate:
+                              type: string
+                            ipFamilies:
+                              items:
+                                enum:
+                                - IPv4
+                                - IPv6
+                                type: string
+                              type: array
+                            ipFamilyPolicy:
+                              enum:
+                              - SingleStack
+                              - PreferDualStack
+                              - RequireDualStack
+                              type: string
+                            loadBalancerSourceRanges:
+                              items:
+                                type: string
+                              type: array
+                            maxConnectionCreationRate:
+                              type: integer
+                            maxConnections:
+                              type: integer
+                            parentRefs:
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              type: array
+                            perBrokerAnnotationsTemplate:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            perBrokerLabelsTemplate:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            preferredNodePortAddressType:
+                              enum:
+                              - ExternalDNS
+                              - ExternalIP
+                              - InternalDNS
+                              - InternalIP
+                              - Hostname
+                              type: string
+                            publishNotReadyAddresses:
+                              type: boolean
+                            sharedAddressPortTemplate:
+                              type: string
+                            useServiceDnsDomain:
+                              type: boolean
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        name:
+                          pattern: ^[a-z0-9]{1,11}$
+                          type: string
+                        networkPolicyPeers:
+                          items:
+                            properties:
+                              ipBlock:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              namespaceSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              podSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        port:
+                          maximum: 65535
+                          minimum: 9092
+                          type: integer
+                        tls:
+                          type: boolean
+                        type:
+                          enum:
+                          - internal
+                          - cluster-ip
+                          - nodeport
+                          - loadbalancer
+                          - route
+                          - ingress
+                          - tlsroute
+                          type: string
+                      required:
+                      - name
+                      - port
+                      - type
+                      - tls
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-preserve-unknown-fields: true
                   livenessProbe:
                     properties:
@@ -13185,6 +13022,10 @@ spec:
                     - RebalanceOnImbalance
                     type: string
                 type: object
+              clientsCaExpiry:
+                type: string
+              clusterCaExpiry:
+                type: string
               clusterId:
                 type: string
               clusterSecurity:
@@ -13251,10 +13092,14 @@ spec:
                 type: array
               observedGeneration:
                 type: integer
+              offlinePartitions:
+                type: integer
               operatorLastSuccessfulVersion:
                 type: string
               phase:
                 type: string
+              quorumLeader:
+                type: integer
               readyBrokers:
                 type: string
               registeredNodeIds:
@@ -13263,6 +13108,8 @@ spec:
                 type: array
               release:
                 type: string
+              underReplicatedPartitions:
+                type: integer
             type: object
         type: object
     served: true

@@ -28,8 +28,8 @@ spec:
       jsonPath: .metadata.labels.strimzi\.io/cluster
       name: Cluster
       type: string
-    - description: Number of partitions wanted
-      jsonPath: .spec.partitions
+    - description: Number of partitions that the topic has
+      jsonPath: .status.partitions
       name: Partitions
       type: integer
     - description: Desired number of replicas
@@ -40,6 +40,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
+    - description: Number of partitions wanted
+      jsonPath: .spec.partitions
+      name: Desired partitions
+      priority: 1
+      type: integer
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -103,6 +108,9 @@ spec:
               observedGeneration:
                 description: the generation of the spec that this status describes
                 type: integer
+              partitions:
+                description: number of partitions that the topic has
+                type: integer
               replicasChange:
                 description: present while the replication factor changes
                 properties:
@@ -139,8 +147,8 @@ spec:
       jsonPath: .metadata.labels.strimzi\.io/cluster
       name: Cluster
       type: string
-    - description: Number of partitions wanted
-      jsonPath: .spec.partitions
+    - description: Number of partitions that the topic has
+      jsonPath: .status.partitions
       name: Partitions
       type: integer
     - description: Desired number of replicas
@@ -151,6 +159,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
+    - description: Number of partitions wanted
+      jsonPath: .spec.partitions
+      name: Desired partitions
+      priority: 1
+      type: integer
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -205,6 +218,8 @@ spec:
                 type: array
               observedGeneration:
                 type: integer
+              partitions:
+                type: integer
               replicasChange:
                 properties:
                   message:
@@ -234,8 +249,8 @@ spec:
       jsonPath: .metadata.labels.strimzi\.io/cluster
       name: Cluster
       type: string
-    - description: Number of partitions wanted
-      jsonPath: .spec.partitions
+    - description: Number of partitions that the topic has
+      jsonPath: .status.partitions
       name: Partitions
       type: integer
     - description: Desired number of replicas
@@ -246,6 +261,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
+    - description: Number of partitions wanted
+      jsonPath: .spec.partitions
+      name: Desired partitions
+      priority: 1
+      type: integer
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -300,6 +320,8 @@ spec:
                 type: array
               observedGeneration:
                 type: integer
+              partitions:
+                type: integer
               replicasChange:
                 properties:
                   message:
@@ -329,8 +351,8 @@ spec:
       jsonPath: .metadata.labels.strimzi\.io/cluster
       name: Cluster
       type: string
-    - description: Number of partitions wanted
-      jsonPath: .spec.partitions
+    - description: Number of partitions that the topic has
+      jsonPath: .status.partitions
       name: Partitions
       type: integer
     - description: Desired number of replicas
@@ -341,6 +363,11 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
+    - description: Number of partitions wanted
+      jsonPath: .spec.partitions
+      name: Desired partitions
+      priority: 1
+      type: integer
     - description: Time since the resource was created
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -394,6 +421,8 @@ spec:
                   type: object
                 type: array
               observedGeneration:
+                type: integer
+              partitions:
                 type: integer
               replicasChange:
                 properties:

@@ -61,9 +61,19 @@ spec:
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
+      {{- with .Values.topologySpreadConstraints }}
         {{- toYaml . | nindent 8 }}
+      {{- else }}
+        {{- /* Unlike an anti-affinity, this blocks neither a rolling update nor a cluster of one machine. */}}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          matchLabelKeys: [pod-template-hash]
+          labelSelector:
+            matchLabels:
+              {{- include "ottla.selector" . | nindent 14 }}
       {{- end }}
       volumes:
         - name: logging

@@ -10,6 +10,7 @@ use ottla_crds::shared::ServerStatus;
 use ottla_local::{View, folder};
 use ottla_model::finding::Reason;
 use ottla_model::hibernation::{HIBERNATED, HIBERNATING, WAKING};
+use ottla_plan::status::OUTAGES;
 use ottla_plan::topics::topic_name;
 
 use crate::clusters::{self, Resource, listeners, place_of, readiness};
@@ -296,7 +297,9 @@ impl Reporter {
 
 /// Returns whether a state is final rather than transitional.
 fn is_settled(word: &str) -> bool {
-    !["Pending", "Creating", "Updating", HIBERNATING, WAKING].contains(&word) && !WAITING.contains(&word)
+    !["Pending", "Creating", "Updating", HIBERNATING, WAKING].contains(&word)
+        && !WAITING.contains(&word)
+        && !OUTAGES.contains(&word)
 }
 
 fn is_as_asked(view: &View) -> bool {

@@ -12,7 +12,7 @@ use serde_with_macros::skip_serializing_none;
 pub struct Authority {
     /// false if you provide the CA, or cert-manager does
     pub generate_certificate_authority: Option<bool>,
-    /// false keeps the CA's Secrets when the cluster is deleted
+    /// false keeps the CA's Secrets when the cluster is deleted; true deletes them, and keeps no copy with the claims
     pub generate_secret_owner_reference: Option<bool>,
     /// validity of new certificates; 365 by default
     #[schemars(range(min = 1))]

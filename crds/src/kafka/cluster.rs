@@ -42,6 +42,7 @@ pub struct ClusterSpec {
     /// how a broker learns its rack
     pub rack: Option<Rack>,
     /// as in Kubernetes; template.pod.affinity takes precedence
+    #[schemars(transform = shallow)]
     pub affinity: Option<Affinity>,
     /// as in Kubernetes; template.pod.tolerations takes precedence
     pub tolerations: Option<Vec<Toleration>>,

@@ -12,7 +12,7 @@ use crate::shared::{
     TrustedCertificate,
 };
 
-/// The listeners of a cluster, in either form. The API server cannot check such a choice, so only the operator does.
+/// The listeners of a cluster, in either form. The API server checks only the list.
 #[derive(JsonSchema, Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Listeners {

@@ -22,6 +22,16 @@ pub struct KafkaStatus {
     pub phase: Option<String>,
     /// ready and total brokers, such as 1/1
     pub ready_brokers: Option<String>,
+    /// partitions without a leader; absent while unknown
+    pub offline_partitions: Option<i64>,
+    /// partitions with a replica that is out of sync; absent while unknown
+    pub under_replicated_partitions: Option<i64>,
+    /// node id of the active controller; absent while there is none, or it is unknown
+    pub quorum_leader: Option<i64>,
+    /// when the certificate of the cluster CA expires
+    pub cluster_ca_expiry: Option<String>,
+    /// when the certificate of the clients CA expires
+    pub clients_ca_expiry: Option<String>,
     /// addresses for clients
     pub listeners: Option<Vec<ListenerStatus>>,
     /// the pools of the cluster

@@ -103,7 +103,8 @@ fn a_problem_names_its_path_and_the_allowed_values() {
 fn what_the_api_server_does_not_check_is_described_in_words() {
     let schema = sample().to_open_api();
     let described = &schema["properties"]["spec"]["properties"]["either"]["description"];
-    assert_eq!(described, "\n\nFields of each element of a list:\n\n\nFields of an object:\n  left <integer>\n");
+    assert_eq!(described, "\n\nFields of an object:\n  left <integer>\n");
+    assert!(schema["properties"]["spec"]["properties"]["either"]["items"].is_object(), "it checks the list");
 }
 
 #[test]

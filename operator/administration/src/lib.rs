@@ -30,6 +30,7 @@ pub mod balancer;
 pub mod balancing;
 mod connection;
 pub mod connectors;
+mod health;
 mod questions;
 pub mod rest;
 pub mod schemas;
@@ -38,4 +39,5 @@ pub mod users;
 
 pub use actions::execute;
 pub use connection::connect;
-pub use questions::answer;
+pub use health::HealthProbe;
+pub use questions::{answer, answer_as};

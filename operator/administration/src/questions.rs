@@ -17,6 +17,7 @@ use ottla_plan::{Access, Answer, Question};
 use ottla_vocabulary::NodeId;
 
 use crate::connection::connect_for_plan;
+use crate::health::HealthProbe;
 use crate::users::login;
 
 /// A voter that lags by more than this is not caught up. Voters fetch twice a second.
@@ -28,22 +29,25 @@ const BEHIND_MAX: Duration = Duration::from_secs(10);
 pub async fn answer(question: &Question) -> Option<Answer> {
     let text = |error: ClientError| error.to_string();
     Some(match question {
-        Question::Partitions(access) => Answer::Partitions(partitions(access).await.map_err(text)),
-        Question::Assignments(access) => Answer::Assignments(assignments(access).await.map_err(text)),
-        Question::Members(access) => Answer::Members(members(access).await.map_err(text)),
+        Question::Partitions(access)
+        | Question::Assignments(access)
+        | Question::Members(access)
+        | Question::TieredTopics(access)
+        | Question::TopicValues(access, _)
+        | Question::OwnValues(access, ..) => {
+            let asked = async { answer_as(&mut connect_for_plan(access).await?, question).await };
+            return asked.await.unwrap_or_else(|error| question.failed(&text(error)));
+        }
         Question::Quorum(access) => Answer::Members(quorum(access).await.map_err(text)),
+        Question::Health(access) => Answer::Health(HealthProbe::default().ask(access).await),
         Question::Directories(access) => Answer::Directories(directories(access).await.map_err(text)),
         Question::DefaultQuotas(access) => Answer::DefaultQuotas(default_quotas(access).await.map_err(text)),
-        Question::TieredTopics(access) => Answer::TieredTopics(tiered_topics(access).await.map_err(text)),
-        Question::TopicValues(access, key) => Answer::TopicValues(topic_values(access, key).await.map_err(text)),
-        Question::OwnValues(access, key, topics) => {
-            Answer::TopicValues(own_values(access, key, topics).await.map_err(text))
-        }
         Question::Login { access, name, with_rules } => {
             Answer::Login(login(access, name, *with_rules).await.map_err(text))
         }
         Question::Settings { broker, access, keys } => {
-            Answer::Settings(settings(*broker, access, keys).await.map_err(text))
+            let asked = async { settings(&mut connect_for_plan(access).await?, *broker, keys).await };
+            Answer::Settings(asked.await.map_err(text))
         }
         Question::Object(_)
         | Question::MachineLabel { .. }
@@ -60,24 +64,42 @@ pub async fn answer(question: &Question) -> Option<Answer> {
     })
 }
 
+/// Answers a question over the caller's connection to any broker, in place of the operator's own. Returns `None` for the
+/// questions that decide neither a restart nor a refusal.
+///
+/// # Errors
+/// When a request fails.
+pub async fn answer_as(admin: &mut Admin, question: &Question) -> Result<Option<Answer>, ClientError> {
+    Ok(Some(match question {
+        Question::Partitions(_) => Answer::Partitions(Ok(partitions(admin).await?)),
+        Question::Assignments(_) => Answer::Assignments(Ok(assignments(admin).await?)),
+        Question::Members(_) => Answer::Members(Ok(members(admin).await?)),
+        Question::TieredTopics(_) => Answer::TieredTopics(Ok(tiered_topics(admin).await?)),
+        Question::TopicValues(_, key) => Answer::TopicValues(Ok(topic_values(admin, key).await?)),
+        Question::OwnValues(_, key, topics) => Answer::TopicValues(Ok(own_values(admin, key, topics).await?)),
+        Question::Settings { broker, keys, .. } => {
+            Answer::Settings(Ok(settings(&mut admin.at_broker(*broker).await?, *broker, keys).await?))
+        }
+        _ => return Ok(None),
+    }))
+}
+
 /// Returns the replicas and ISR of all partitions.
-async fn partitions(access: &Access) -> Result<Vec<ObservedPartition>, ClientError> {
-    let mut admin = connect_for_plan(access).await?;
+async fn partitions(admin: &mut Admin) -> Result<Vec<ObservedPartition>, ClientError> {
     let topics = admin.topics().await?;
-    observed_partitions(&mut admin, &topics).await
+    observed_partitions(admin, &topics).await
 }
 
 /// Returns all partitions, and which of them are being reassigned.
-async fn assignments(access: &Access) -> Result<Assignments, ClientError> {
-    let mut admin = connect_for_plan(access).await?;
-    let (topics, moving) = topics_and_moves(&mut admin).await?;
+async fn assignments(admin: &mut Admin) -> Result<Assignments, ClientError> {
+    let (topics, moving) = topics_and_moves(admin).await?;
     let moving = moving.into_iter().map(|(topic, number)| format!("{topic}-{number}")).collect();
     let mut leaderless = BTreeSet::new();
     for topic in &topics {
         let found = topic.partitions.iter().enumerate().filter(|(_, partition)| partition.leader == NodeId::NONE);
         leaderless.extend(found.map(|(number, _)| format!("{}-{number}", topic.name)));
     }
-    Ok(Assignments { partitions: observed_partitions(&mut admin, &topics).await?, moving, leaderless })
+    Ok(Assignments { partitions: observed_partitions(admin, &topics).await?, moving, leaderless })
 }
 
 /// Returns all topics, and the partitions that may have been moving when they were described. A move can end or begin between two
@@ -106,10 +128,9 @@ async fn observed_partitions(admin: &mut Admin, topics: &[Topic]) -> Result<Vec<
 }
 
 /// Returns the registered brokers and the quorum's voters.
-async fn members(access: &Access) -> Result<Members, ClientError> {
-    let mut admin = connect_for_plan(access).await?;
-    let brokers = observed_brokers(&mut admin).await?;
-    let voters = voters(&mut admin).await?;
+async fn members(admin: &mut Admin) -> Result<Members, ClientError> {
+    let brokers = observed_brokers(admin).await?;
+    let voters = voters(admin).await?;
     let features = admin.features().await?;
     let metadata_version = features.get(METADATA_VERSION).map(|version| MetadataVersion(version.level));
     let is_dynamic = features.get(KRAFT_VERSION).is_some_and(|version| 0 < version.level);
@@ -177,14 +198,13 @@ async fn default_quotas(access: &Access) -> Result<Quotas, ClientError> {
 }
 
 /// Returns the names of the topics that use tiered storage.
-async fn tiered_topics(access: &Access) -> Result<Vec<String>, ClientError> {
-    let values = topic_values(access, "remote.storage.enable").await?;
+async fn tiered_topics(admin: &mut Admin) -> Result<Vec<String>, ClientError> {
+    let values = topic_values(admin, "remote.storage.enable").await?;
     Ok(values.into_iter().filter(|(_, value)| value.eq_ignore_ascii_case("true")).map(|(name, _)| name).collect())
 }
 
 /// Returns the value of a key for each topic that is described with it.
-async fn topic_values(access: &Access, key: &str) -> Result<BTreeMap<String, String>, ClientError> {
-    let mut admin = connect_for_plan(access).await?;
+async fn topic_values(admin: &mut Admin, key: &str) -> Result<BTreeMap<String, String>, ClientError> {
     let topics = admin.topics().await?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     admin.topic_values(&names, key).await
@@ -192,26 +212,26 @@ async fn topic_values(access: &Access, key: &str) -> Result<BTreeMap<String, Str
 
 /// Returns the value of a key for each of `topics` that does not inherit it.
 async fn own_values(
-    access: &Access,
+    admin: &mut Admin,
     key: &str,
     topics: &BTreeSet<String>,
 ) -> Result<BTreeMap<String, String>, ClientError> {
     let names = Vec::from_iter(topics.iter().map(String::as_str));
     let mut values = BTreeMap::new();
-    for (topic, config) in connect_for_plan(access).await?.topic_configs(&names).await? {
+    for (topic, config) in admin.topic_configs(&names).await? {
         let own = config?.remove(key).filter(|entry| entry.source == ConfigSource::Topic);
         values.extend(own.and_then(|entry| entry.value).map(|value| (topic, value)));
     }
     Ok(values)
 }
 
-/// Returns a broker's effective values for `keys`.
+/// Returns a broker's effective values for `keys`. `admin` must be connected to that broker.
 async fn settings(
+    admin: &mut Admin,
     broker: NodeId,
-    access: &Access,
     keys: &BTreeSet<String>,
 ) -> Result<BTreeMap<String, Setting>, ClientError> {
-    let found = connect_for_plan(access).await?.broker_config(broker, keys.iter().map(String::as_str)).await?;
+    let found = admin.broker_config(broker, keys.iter().map(String::as_str)).await?;
     let setting = |BrokerSetting { value, is_dynamic, is_per_broker }| Setting { value, is_dynamic, is_per_broker };
     Ok(found.into_iter().map(|(key, found)| (key, setting(found))).collect())
 }

@@ -47,8 +47,7 @@ pub async fn reconcile(
             };
         }
         // A reference of a refused Schema may have been registered after it.
-        let has_progressed =
-            open.iter().any(|&index| CommonStatus::decode(&statuses[index]).condition("Ready").is_some());
+        let has_progressed = open.iter().any(|&index| CommonStatus::decode(&statuses[index]).holds("Ready"));
         open.retain(|&index| [REFUSED, OUT_OF_TURN].iter().any(|reason| has_reason(&statuses[index], reason)));
         if open.is_empty() || !has_progressed {
             break;

@@ -3,8 +3,10 @@
 mod attribution;
 mod brokers;
 mod caps;
+mod contents;
 mod defaults;
 mod replicas;
+mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,7 +26,9 @@ use serde_json::Value;
 pub use self::attribution::delete;
 use self::caps::Caps;
 pub use self::caps::KnownTopics;
+pub use self::contents::{trash_retentions, with_records};
 use self::defaults::Defaults;
+pub use self::survey::survey;
 
 /// Enough rounds to create a topic, configure what its creation did not set, and verify the result. Anything longer is
 /// requeued.

@@ -18,6 +18,7 @@ use ottla_crds::raw::KafkaUser;
 use ottla_model::Object;
 use ottla_model::tenancy::{login_of, qualify, split};
 use ottla_plan::Settings;
+use ottla_plan::forecast::{Effects, Kind};
 use ottla_plan::model::UserController;
 use ottla_plan::users::{ClientsCa, Fresh, Inputs, ObservedUser, Requested, UserChange, UserPlan, plan_user, tenant};
 use ottla_vocabulary::Timestamp;
@@ -58,10 +59,24 @@ pub struct Reconciled {
     /// For each task's user by name, the plan whose Secret and status are left to write, or the error with which the
     /// brokers rejected its change.
     pub verdicts: BTreeMap<String, Result<UserPlan, ClientError>>,
+    /// The users that the brokers have deleted, because their KafkaUser is gone or being deleted.
+    pub removed: Vec<String>,
     /// The users without a KafkaUser that the brokers refused to delete.
     pub not_removed: Refused,
     /// True if the pass reached [`REMOVALS_MAX`], so that the next one should start early.
     pub has_more_removals: bool,
+}
+
+/// The plans for a batch.
+struct Batch {
+    /// The plan of each task, without its change.
+    plans: Vec<(KafkaUser, UserPlan)>,
+    /// The changes to send to the brokers, by login name.
+    changes: BTreeMap<String, UserChange>,
+    /// The users that those delete.
+    removed: Vec<String>,
+    /// True if the batch has reached [`REMOVALS_MAX`].
+    is_full: bool,
 }
 
 /// Plans the users of `tasks`, and applies their changes to the brokers.
@@ -85,15 +100,53 @@ pub async fn reconcile(
         None => KnownUsers::read(admin).await?,
     };
     let common = Arc::new(common);
-    let planned = stream::iter(tasks).map(|task| plan(task, &users, Arc::clone(&common)));
+    let Batch { plans, mut changes, mut removed, is_full } =
+        plan_batch(&users, &common, tasks, members, on_removal).await;
+    if common.tenant.is_none() {
+        changes.extend(marks::plan(&users, &plans, &changes, &common.controller));
+    }
+    let mut refused = if changes.is_empty() { Refused::new() } else { users.change(admin, &changes).await? };
+    let has_more_removals = is_full && refused.len() < REMOVALS_MAX;
+    removed.retain(|name| !refused.contains_key(name));
+    *known = refused.is_empty().then_some(users);
+    let verdicts = plans.into_iter().map(|(user, plan)| {
+        let verdict = refused.remove(&login_of(&user)).map_or(Ok(plan), Err);
+        (user.name().to_owned(), verdict)
+    });
+    Ok(Reconciled { verdicts: verdicts.collect(), removed, not_removed: refused, has_more_removals })
+}
+
+/// Adds what [`reconcile`] would do to `effects`, and changes nothing. `tasks` are all users of their namespace.
+pub async fn predict(known: &KnownUsers, common: Common, tasks: Vec<Task>, effects: &mut Effects) {
+    let members = BTreeSet::from_iter(tasks.iter().map(|task| task.user.name().to_owned()));
+    let batch = plan_batch(known, &Arc::new(common), tasks.into_iter(), || members, |_| {}).await;
+    batch.changes.iter().for_each(|(login, change)| effects.add_user(login, change));
+    for (user, plan) in batch.plans {
+        effects.add_status(&user, &plan.status.unwrap_or_default());
+    }
+    if batch.is_full {
+        effects.add(Kind::Unchecked, "users", format!("only the first {REMOVALS_MAX} that are removed are listed"));
+    }
+}
+
+/// Plans the users of `tasks`, and the removal of those that are no `members`.
+async fn plan_batch(
+    users: &KnownUsers,
+    common: &Arc<Common>,
+    tasks: impl Iterator<Item = Task>,
+    members: impl FnOnce() -> BTreeSet<String>,
+    on_removal: impl Fn(&str),
+) -> Batch {
+    let planned = stream::iter(tasks).map(|task| plan(task, users, Arc::clone(common)));
     let mut plans: Vec<(KafkaUser, UserPlan)> = planned.buffered(COMPUTED_MAX).collect().await;
     let present = users.names(&qualify(common.tenant.as_deref(), ""));
-    let mut changes = removals(&users, &present, &members(), &common);
-    changes.keys().for_each(|name| on_removal(name));
+    let mut changes = removals(users, &present, &members(), common);
+    let mut removed = Vec::from_iter(changes.keys().cloned());
+    removed.iter().for_each(|name| on_removal(name));
     let is_full = changes.len() == REMOVALS_MAX;
     let mut count = (present.len() - changes.len()) as u64;
     if common.tenant.is_none() {
-        changes.extend(confinements(&users, &present, &common.controller));
+        changes.extend(confinements(users, &present, &common.controller));
     }
     for (user, plan) in &mut plans {
         let (namespace, name, login) = (user.namespace(), user.name(), login_of(user));
@@ -113,20 +166,13 @@ pub async fn reconcile(
                 quotas = !change.quotas.is_empty(),
                 "change a user"
             );
+            if user.metadata.deletion_timestamp.is_some() {
+                removed.push(login.clone());
+            }
             changes.insert(login, change);
         }
     }
-    if common.tenant.is_none() {
-        changes.extend(marks::plan(&users, &plans, &changes, &common.controller));
-    }
-    let mut refused = if changes.is_empty() { Refused::new() } else { users.change(admin, &changes).await? };
-    let has_more_removals = is_full && refused.len() < REMOVALS_MAX;
-    *known = refused.is_empty().then_some(users);
-    let verdicts = plans.into_iter().map(|(user, plan)| {
-        let verdict = refused.remove(&login_of(&user)).map_or(Ok(plan), Err);
-        (user.name().to_owned(), verdict)
-    });
-    Ok(Reconciled { verdicts: verdicts.collect(), not_removed: refused, has_more_removals })
+    Batch { plans, changes, removed, is_full }
 }
 
 /// Plans a user on another thread, since signing a certificate takes milliseconds.

@@ -119,7 +119,7 @@ fn keeps_serving(report: &Report<'_>, old: &MirrorStatus) -> bool {
     let is_own = |condition: &Condition| [CREATING, UPDATING].contains(&condition.reason());
     let was_serving = match report.resource.kind.is_mirror() {
         true => old.url.is_some() && !old.condition("NotReady").is_some_and(is_own),
-        false => old.condition("Ready").is_some(),
+        false => old.holds("Ready"),
     };
     let is_same = |last: &&Condition| updating(report.plan).is_some_and(|step| step.message() == last.message());
     let since = old.condition(UPDATING).filter(is_same).and_then(condition::since);

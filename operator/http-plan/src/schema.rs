@@ -87,7 +87,7 @@ pub fn without_registry(resource: &SchemaResource, now: Timestamp) -> Value {
 /// Returns the status of a Schema whose registry cannot be asked. One that is registered stays ready.
 fn unserved(resource: &SchemaResource, why: &str, now: Timestamp) -> Value {
     let is_observed = resource.status.observed_generation == resource.metadata.generation;
-    match is_observed && resource.status.condition("Ready").is_some() {
+    match is_observed && resource.status.holds("Ready") {
         true => resource.status.json().clone(),
         false => condition::with_conditions(resource, condition::unready(false, REGISTRY_NOT_READY, why), now),
     }

@@ -43,7 +43,7 @@ pub(crate) fn of_servers(report: &Report<'_>) -> Value {
     let mut status = old.clone();
     let is_settled = plan.actions.is_empty() && plan.waits.is_empty();
     let is_up = |servers: &Servers| roll::pods(servers.names(), world).into_iter().any(|(_, pod)| roll::is_up(pod));
-    let keeps_serving = old.condition("Ready").is_some() && report.servers.is_some_and(is_up);
+    let keeps_serving = old.holds("Ready") && report.servers.is_some_and(is_up);
     let trouble = Trouble::of_refusals(&report.findings.refusals).or_else(|| report.obstacle.clone());
     let trouble =
         trouble.or_else(|| (!is_settled && !keeps_serving).then(|| unfinished("servers", old, true, &plan.waits)));

@@ -53,6 +53,8 @@ pub struct Manifests {
     pub schemas: Vec<SchemaResource>,
     /// Secrets and ConfigMaps, with their namespaces. A [`survey`] adds the other objects that plans look at.
     pub objects: Vec<(String, Object)>,
+    /// The names of the Namespaces, which only a [`survey`] collects.
+    pub namespaces: Vec<String>,
     /// The remarks about the files and their documents. A document with an error is left out.
     pub remarks: Vec<Remark>,
     origins: Origins,
@@ -230,7 +232,12 @@ impl Manifests {
                 _ => (target == Target::Machine).then_some("ignored, because this kind needs Kubernetes"),
             };
             self.remarks.extend(why.map(|why| remark(Level::Note, why.to_owned())));
-            return self.objects.extend((target == Target::Kubernetes).then(|| object(value)).flatten());
+            if target == Target::Kubernetes {
+                let namespace = value["metadata"]["name"].as_str().filter(|_| value["kind"] == "Namespace");
+                self.namespaces.extend(namespace.map(str::to_owned));
+                self.objects.extend(object(value));
+            }
+            return;
         }
         let faults = admission::admit(&mut value, class);
         let is_usable = faults.errors.is_empty();

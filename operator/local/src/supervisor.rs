@@ -137,6 +137,11 @@ pub fn run<'a>(
     Box::pin(supervise(folder, options, input, stop))
 }
 
+/// Returns the settings for plans. There is no pod network to protect, and nothing drains machines.
+pub fn settings() -> Settings {
+    Settings { network_policies: false, disruption_budgets: false, ..Settings::default() }
+}
+
 async fn supervise(
     folder: Folder,
     options: Options,
@@ -144,15 +149,13 @@ async fn supervise(
     stop: impl Future<Output = ()>,
 ) -> Result<(), LocalError> {
     let Input { fingerprint, manifests } = input;
-    // There is no pod network to protect, and nothing drains machines.
-    let settings = Settings { network_policies: false, disruption_budgets: false, ..Settings::default() };
     let state = folder.load()?;
     let mut supervisor = Supervisor {
         folder,
         sources: options.sources.clone(),
         fingerprint,
         options,
-        settings,
+        settings: settings(),
         state,
         manifests: Manifests::default(),
         processes: BTreeMap::new(),
@@ -297,7 +300,7 @@ impl Supervisor {
         self.settle_nodes(&kafka, &plan)?;
         let status = &self.manifests.kafkas[place].status;
         let can_serve = status.has_been_ready() && !plan.is_dormant;
-        if kafka.status.condition("Ready").is_none() && status.condition("Ready").is_some() {
+        if !kafka.status.holds("Ready") && status.holds("Ready") {
             // Topics and users that found no broker need not wait for their retry.
             if self.topics.are_behind() {
                 self.topics.make_due();
@@ -415,9 +418,8 @@ impl Supervisor {
     async fn execute_plan(&mut self, home: &str, cluster: &str, plan: &Plan) -> Result<Progress, LocalError> {
         self.steps.extend(pending::steps(cluster, plan));
         let mut progress = Progress::default();
-        for issued in &plan.issued {
-            tracing::debug!("{issued}");
-        }
+        plan.issued.iter().for_each(|issued| tracing::debug!("{issued}"));
+        plan.events.iter().for_each(|event| tracing::info!(cluster, "{}", event.note));
         for action in &plan.actions {
             if !progress.may(&plan.objects, action) {
                 continue;
@@ -487,7 +489,7 @@ fn requeue_delay(plan: &Plan, progress: &Progress) -> Duration {
         _ if !progress.failures.is_empty() => RETRY,
         (false, _) => Duration::ZERO,
         (true, false) => WHILE_WAITING,
-        (true, true) => IDLE,
+        (true, true) => pending::delay_at_rest(plan),
     };
     let asked = plan.again_at.map(|time| Duration::from_millis(u64::try_from(time.0 - now().0).unwrap_or(0)));
     asked.map_or(usual, |asked| usual.min(asked.max(RETRY)))

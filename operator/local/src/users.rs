@@ -151,6 +151,9 @@ fn settle(user: &mut KafkaUser, verdict: Result<UserPlan, ClientError>, state: &
     if let Some(issued) = &plan.issued {
         tracing::debug!("{issued}");
     }
+    if let Some(event) = &plan.event {
+        tracing::info!("{}", event.note);
+    }
     let objects = &mut state.namespaces.entry(user.namespace().to_owned()).or_default().objects;
     match plan.secret.as_ref().map_or(Ok(()), |action| objects.execute(action)) {
         Ok(()) => plan.status.into_iter().for_each(|status| state.report(user, status)),

@@ -115,9 +115,11 @@ pub fn warnings(warnings: &[Finding], subject: &Subject) -> Vec<Condition> {
     conditions
 }
 
-/// Returns the conditions of a resource that is not ready. Strimzi uses `NotReady=True` rather than `Ready=False`.
+/// Returns the conditions of a resource that is not ready. Strimzi's tools read `NotReady=True`, and the column `Ready`
+/// needs `Ready=False`.
 pub fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Condition> {
-    vec![holding("NotReady", reason, message), for_kstatus(is_stalled, reason, message)]
+    let ready = with_status("Ready", "False", reason, message);
+    vec![holding("NotReady", reason, message), for_kstatus(is_stalled, reason, message), ready]
 }
 
 /// Returns the conditions of a resource, other than a Kafka, that only needs time.
@@ -125,7 +127,8 @@ pub fn unready(is_stalled: bool, reason: &str, message: &str) -> Vec<Condition> 
 /// Strimzi sets `NotReady=True` on other kinds only after a failure. Argo CD therefore shows it as degraded whatever
 /// its reason, which fails a sync.
 pub fn underway(reason: &str, message: &str) -> Vec<Condition> {
-    vec![with_status("NotReady", "Unknown", reason, message), for_kstatus(false, reason, message)]
+    let ready = with_status("Ready", "False", reason, message);
+    vec![with_status("NotReady", "Unknown", reason, message), for_kstatus(false, reason, message), ready]
 }
 
 /// Returns the condition from which kstatus, and so Flux, learns that a resource is not ready.
@@ -175,7 +178,7 @@ pub fn with_conditions<K: Marker>(resource: &RawResource<K>, conditions: Vec<Con
     observed(resource, conditions, now).encode_over(resource.status.json())
 }
 
-/// Marks a status as not ready, in the form used by clusters, pools and users. Topics use `Ready=False` instead.
+/// Marks a status as not ready, in the form used by clusters, pools and users. Topics have only `Ready=False`.
 pub fn not_ready(planned: &Value, old: &Value, reason: &str, message: &str, now: Timestamp) -> Value {
     let mut status = CommonStatus::decode(planned);
     let others = status.conditions().iter();

@@ -18,6 +18,10 @@ pub enum Reason {
     NotGranted,
     /// An object with a name that the operator needs belongs to someone else.
     ForeignObject,
+    /// The resources do not fit the volumes that an earlier cluster of this name has left.
+    EarlierVolumes,
+    /// The controllers form more than one quorum.
+    SeveralQuorums,
     /// A field of the resource has no effect.
     UnsupportedFields,
     /// A field does not exist in any version of the resource.
@@ -42,6 +46,10 @@ pub enum Reason {
     ChangedOnAdmission,
     /// A certificate authority cannot be used.
     CertificateAuthority,
+    /// The key of a certificate authority is gone, and is not replaced yet.
+    CaLost,
+    /// A certificate authority has a new key, which signs once clients have had time to trust it.
+    CaChanging,
     /// A broker cannot learn its rack.
     Rack,
     /// All brokers are in one rack.
@@ -58,6 +66,10 @@ pub enum Reason {
     UnevenMemoryLimits,
     /// A volume is smaller than its claim asks.
     Resizing,
+    /// The topics of many deleted KafkaTopics wait for an approval.
+    PruneWaiting,
+    /// A volume is too full to keep deleted topics.
+    TrashFull,
     /// The cluster cannot spare as many nodes as `maxUnavailable` says.
     DisruptionBudget,
     /// New topics have a single replica, although there are several brokers.
@@ -93,6 +105,8 @@ impl Reason {
             Reason::MissingResource => "MissingKubernetesResource",
             Reason::NotGranted => "NotGranted",
             Reason::ForeignObject => "ForeignObject",
+            Reason::EarlierVolumes => "EarlierVolumes",
+            Reason::SeveralQuorums => "SeveralQuorums",
             Reason::UnsupportedFields => "UnsupportedFields",
             Reason::UnknownFields => "UnknownFields",
             Reason::ListenerNotOpened => "ListenerNotOpened",
@@ -105,6 +119,8 @@ impl Reason {
             Reason::InvalidAnnotation => "InvalidAnnotation",
             Reason::ChangedOnAdmission => "ChangedOnAdmission",
             Reason::CertificateAuthority => "InvalidConfigurationException",
+            Reason::CaLost => "CaLost",
+            Reason::CaChanging => "CaChanging",
             Reason::Rack => "RackUnknown",
             Reason::SingleZone => "SingleZone",
             Reason::SingleMachine => "SingleMachine",
@@ -113,6 +129,8 @@ impl Reason {
             Reason::MemoryLimitTooLow => "MemoryLimitTooLow",
             Reason::UnevenMemoryLimits => "UnevenMemoryLimits",
             Reason::Resizing => "PvcResizingWarning",
+            Reason::PruneWaiting => "PruneWaiting",
+            Reason::TrashFull => "TrashFull",
             Reason::DisruptionBudget => "DisruptionBudget",
             Reason::DefaultReplicationFactor => "KafkaDefaultReplicationFactor",
             Reason::MinInSyncReplicas => "KafkaMinInsyncReplicas",

@@ -382,6 +382,11 @@ pub fn authority(cluster: &str, role: Role) -> [String; 2] {
     [format!("{cluster}-{authority}"), format!("{cluster}-{authority}-cert")]
 }
 
+/// Returns the name of the Secret with the copy of a cluster's CAs, which the claims of its controllers own.
+pub fn retained_authorities(cluster: &str) -> String {
+    format!("{cluster}-retained-ca")
+}
+
 /// Returns the name of the Secret with the operator's client certificate.
 pub fn operator_certificates(cluster: &str) -> String {
     format!("{cluster}-{OPERATOR_IDENTITY}-certs")

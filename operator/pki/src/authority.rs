@@ -10,13 +10,14 @@ use ottla_vocabulary::time::Timestamp;
 use crate::certificate::Certificate;
 use crate::fault::{Fault, Problem};
 use crate::key::PrivateKey;
+use crate::renewal::is_generated;
 use crate::replacement::Carried;
-use crate::secret::{CERTIFICATE_GENERATION, FORCE_RENEW, FORCE_REPLACE, KEY_GENERATION, Secret};
+use crate::secret::{CERTIFICATE_GENERATION, FORCE_RENEW, FORCE_REPLACE, KEY_GENERATION, REPLACED_AT, Secret};
 use crate::term;
 
 const CERTIFICATE: &str = "ca.crt";
 const KEY: &str = "ca.key";
-/// Not in Strimzi's Secrets: the key that signs until every pod trusts the certificate of the new one.
+/// Not in Strimzi's Secrets: the key that signs until pods and clients trust the certificate of the new one.
 const PREVIOUS_KEY: &str = "ca-previous.key";
 
 /// Which of a cluster's two authorities this is.
@@ -40,6 +41,10 @@ pub struct Authority {
     /// The other `.crt` entries, with their names.
     pub(crate) retired: BTreeMap<String, Vec<Certificate>>,
     pub(crate) previous_key: Option<PrivateKey>,
+    /// When the key of the cluster CA was replaced, while the new one does not sign yet.
+    pub(crate) replaced_at: Option<Timestamp>,
+    /// The end of the wait for clients, while it lasts.
+    pub(crate) clients_until: Option<Timestamp>,
     /// The key identifier of a lost `ca.crt`, which its successor must have too.
     pub(crate) lost_identifier: Option<Vec<u8>>,
     pub(crate) certificate_generation: Option<u32>,
@@ -68,6 +73,10 @@ impl Authority {
         for name in certificates.data.keys().filter(|name| name.ends_with(".crt") && *name != CERTIFICATE) {
             retired.extend(entry(certificates, name, Certificate::read_all)?.map(|chain| (name.clone(), chain)));
         }
+        // Such a CA has no issuer, so the others are those that `published` has appended.
+        if chain.first().is_some_and(|first| is_generated(role, first)) && !certificates.is_of_external() {
+            chain.truncate(1);
+        }
         let generation = |secret: &Secret, annotation| {
             (!secret.data.is_empty()).then(|| secret.generation(annotation).unwrap_or_default())
         };
@@ -78,6 +87,8 @@ impl Authority {
             key: private,
             retired,
             previous_key: entry(key, PREVIOUS_KEY, PrivateKey::read)?,
+            replaced_at: key.annotations.get(REPLACED_AT).and_then(|text| text.parse().ok()).map(Timestamp),
+            clients_until: None,
             lost_identifier: None,
             certificate_generation: generation(certificates, CERTIFICATE_GENERATION),
             key_generation: generation(key, KEY_GENERATION),
@@ -91,10 +102,11 @@ impl Authority {
     /// Returns the Secret with the certificates. It keeps `strimzi.io/force-renew` until the renewal is done.
     pub fn certificate_secret(&self) -> Secret {
         let mut secret = Secret::named(&self.secrets.0);
-        let current = (!self.chain.is_empty()).then_some((CERTIFICATE, &self.chain));
-        let retired = self.retired.iter().map(|(name, chain)| (name.as_str(), chain));
-        for (name, chain) in current.into_iter().chain(retired) {
-            secret.data.insert(name.to_owned(), pem(chain).into_bytes());
+        if !self.chain.is_empty() {
+            secret.data.insert(CERTIFICATE.to_owned(), self.published().into_bytes());
+        }
+        for (name, chain) in &self.retired {
+            secret.data.insert(name.clone(), pem(chain).into_bytes());
         }
         annotate(&mut secret, CERTIFICATE_GENERATION, self.certificate_generation, FORCE_RENEW, self.force_renew);
         if self.is_external {
@@ -110,6 +122,7 @@ impl Authority {
             secret.data.extend(key.iter().map(|key| (name.to_owned(), key.pem().as_bytes().to_vec())));
         }
         annotate(&mut secret, KEY_GENERATION, self.key_generation, FORCE_REPLACE, self.force_replace);
+        secret.annotations.extend(self.replaced_at.map(|time| (REPLACED_AT.to_owned(), time.0.to_string())));
         secret
     }
 
@@ -136,6 +149,14 @@ impl Authority {
         !self.is_external && self.chain.first().is_none_or(is_wrong)
     }
 
+    /// Returns `ca.crt`. Most clients read only that entry, so it also has the earlier certificates while nodes may
+    /// present one that they have signed.
+    fn published(&self) -> String {
+        let appends = self.role == Role::Cluster && !self.is_external && is_generated(self.role, &self.chain[0]);
+        let earlier = self.retired.iter().filter(|(entry, _)| appends && is_retired_by_operator(entry));
+        pem(self.chain.iter().chain(earlier.flat_map(|(_, chain)| chain)))
+    }
+
     /// Returns the current certificate and its key, after checking that both can be used.
     pub(crate) fn current(&self, now: Timestamp) -> Result<(&Certificate, &PrivateKey), Fault> {
         let (certificates, keys) = &self.secrets;
@@ -149,14 +170,13 @@ impl Authority {
     }
 
     /// Restores the certificates that pods still trust, after the Secret that held them was lost. A certificate for the
-    /// current key gets a successor with its subject and key identifier, so trusting one means trusting the other. Other
-    /// keys of the clients CA are not restored: deleting its Secrets revokes the users' certificates.
+    /// current key gets a successor with its subject and key identifier, so trusting one means trusting the other.
     #[must_use]
     pub fn recovering(mut self, trusted: Vec<Certificate>) -> Authority {
         for certificate in trusted {
             if self.key.as_ref().is_some_and(|key| certificate.belongs_to(key)) {
                 self.lost_identifier = certificate.key_identifier();
-            } else if self.role == Role::Cluster {
+            } else {
                 self.chain = vec![certificate];
                 self.retire_current();
             }

@@ -6,7 +6,8 @@
 //!
 //! One pass of the operator over an authority that it manages:
 //! 1. [`Authority::read`] the two Secrets and the pods' annotations ([`Carried`]),
-//! 2. [`Authority::decide_renewal`], [`Authority::execute`], [`Authority::without_outdated`],
+//! 2. [`Authority::decide_renewal`], [`Authority::execute`], [`Authority::waiting_for_clients`],
+//!    [`Authority::without_outdated`],
 //! 3. write [`Authority::key_secret`] and after it [`Authority::certificate_secret`],
 //! 4. for each node and the operator [`Authority::decide_identity`], and [`Signer::issue`] where one is due,
 //! 5. annotate each pod with the new generations once its node has loaded these certificates; the next pass continues

@@ -8,6 +8,7 @@ use std::fmt;
 use ottla_vocabulary::time::Timestamp;
 
 use crate::authority::{Authority, Role};
+use crate::certificate::Certificate;
 use crate::fault::CryptoError;
 use crate::issue::self_signed;
 use crate::key::PrivateKey;
@@ -74,6 +75,13 @@ pub enum Wait {
     EarlierReplacement,
 }
 
+impl Renewal {
+    /// Returns whether it publishes the first certificate of a key.
+    pub fn changes_key(&self) -> bool {
+        matches!(self, Renewal::Create | Renewal::ReplaceKey(_) | Renewal::RenewCertificate(Cause::Interrupted))
+    }
+}
+
 impl RenewalSettings {
     /// Returns whether a certificate that expires at `expires` may be renewed now. Close to expiry, maintenance windows
     /// are ignored, so that a window that never opens cannot let certificates expire.
@@ -85,7 +93,7 @@ impl RenewalSettings {
 impl Authority {
     /// Decides whether the authority needs a new certificate or key.
     ///
-    /// Lost or expired certificates are replaced at once: the cluster is already impaired, and waiting would prolong that.
+    /// A lost key or certificate does not wait for a maintenance window. The caller decides whether to wait for a restore.
     pub fn decide_renewal(&self, renewal_settings: &RenewalSettings, now: Timestamp) -> Renewal {
         let (current, key) = match (self.chain.first(), &self.key) {
             (Some(current), Some(key)) => (current, key),
@@ -146,6 +154,10 @@ impl Authority {
         }
         self.certify(term, now)?;
         self.force_renew = false;
+        // Only brokers verify users, and they accept the certificates of both keys.
+        if self.role == Role::Cluster && renewal.changes_key() && !self.retired.is_empty() {
+            self.replaced_at = Some(now);
+        }
         Ok(self)
     }
 
@@ -166,8 +178,7 @@ impl Authority {
             generation = generation.wrapping_add(1);
         }
         self.key_generation = Some(generation);
-        let identifier =
-            self.chain.first().and_then(crate::Certificate::key_identifier).or(self.lost_identifier.take());
+        let identifier = self.chain.first().and_then(Certificate::key_identifier).or(self.lost_identifier.take());
         self.chain = vec![self_signed(&common_name(self.role, generation), identifier, &key, term, now)?];
         let known = self.pods.iter().map(|pod| pod.uses);
         self.certificate_generation = Some(next(self.certificate_generation, known));
@@ -180,6 +191,12 @@ impl Authority {
 /// maximum wraps around.
 pub(crate) fn next(stored: Option<u32>, known: impl Iterator<Item = Option<u32>>) -> u32 {
     known.fold(stored, Option::max).map_or(0, |latest| latest.wrapping_add(1))
+}
+
+/// Returns whether a CA certificate is one that this operator or Strimzi generates.
+pub(crate) fn is_generated(role: Role, certificate: &Certificate) -> bool {
+    let generation = certificate.subject.rsplit_once(" v").and_then(|(_, number)| number.parse().ok());
+    certificate.is_self_issued() && generation.is_some_and(|number| certificate.subject == subject(role, number))
 }
 
 fn common_name(role: Role, generation: u32) -> String {

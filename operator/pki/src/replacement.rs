@@ -1,8 +1,8 @@
-//! The phases of a key replacement: all pods trust the new CA certificate, then they get certificates issued by it,
-//! then the old one is removed.
+//! The phases of a key replacement: all pods and clients trust the new CA certificate, then the pods get certificates
+//! issued by it, then the old one is removed.
 //!
-//! The phase is never stored. It is derived from the pods' annotations, so a restarted operator resumes where it left
-//! off.
+//! The phase is never stored. It is derived from the pods' annotations and the time of the replacement, so a restarted
+//! operator resumes where it left off.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ pub struct Carried {
 /// How far an authority's newest certificate has been rolled out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// Some pods do not trust it yet. The previous key continues to sign.
+    /// Some pods do not trust it yet, or clients still have time to. The previous key continues to sign.
     Trust,
     /// All pods trust it, but some still use older certificates.
     Issue,
@@ -68,17 +68,49 @@ impl Role {
 }
 
 impl Authority {
-    /// Derives the phase from the Secrets, for a reader that does not see the pods. The previous key is stored for as long
-    /// as some pod does not trust the new one.
+    /// Derives the phase from the Secrets, for a reader that does not see the pods. The previous key and the time of
+    /// the replacement are stored until the new key signs.
     #[must_use]
     pub fn without_pods(mut self) -> Authority {
-        self.pods = Vec::from_iter(self.previous_key.is_some().then(Carried::default));
+        self.pods = Vec::from_iter(self.has_pending_key().then(Carried::default));
         self
+    }
+
+    /// Returns whether the Secrets say that a new key does not sign yet.
+    pub fn has_pending_key(&self) -> bool {
+        self.previous_key.is_some() || self.replaced_at.is_some()
+    }
+
+    /// Keeps a replacement in its first phase for `wait_ms`, so that clients can learn the new certificate. Call it again
+    /// after [`Authority::execute`].
+    #[must_use]
+    pub fn waiting_for_clients(mut self, wait_ms: i64, term: Term, now: Timestamp) -> Authority {
+        self.clients_until = self.end_of_wait(wait_ms, term).filter(|end| now < *end);
+        self
+    }
+
+    /// Returns the end of the wait for clients, while it lasts.
+    pub fn clients_until(&self) -> Option<Timestamp> {
+        self.clients_until
+    }
+
+    /// Returns when the wait for clients ends. It takes at most half of the time that the old certificates have left, so
+    /// that the other phases get the rest.
+    fn end_of_wait(&self, wait_ms: i64, term: Term) -> Option<Timestamp> {
+        let replaced = self.replaced_at?;
+        let earlier = self.retired.values().map(|chain| &chain[0]).filter(|old| replaced < old.expires);
+        let left_ms = |old: &Certificate| old.expires.0.saturating_sub(replaced.0);
+        let left_ms = match &self.previous_key {
+            Some(key) => earlier.filter(|old| old.belongs_to(key)).map(left_ms).max()?,
+            // Nothing can renew the certificates of nodes meanwhile.
+            None => earlier.map(left_ms).min()?.min(term.renewal_ms()),
+        };
+        Some(Timestamp(replaced.0 + wait_ms.min(left_ms / 2)))
     }
 
     /// Returns the current phase of a replacement or renewal.
     pub fn phase(&self) -> Phase {
-        if self.pods.iter().any(|pod| !self.is_trusted_by(pod)) {
+        if self.clients_until.is_some() || self.pods.iter().any(|pod| !self.is_trusted_by(pod)) {
             Phase::Trust
         } else if self.role == Role::Cluster && self.pods.iter().any(|pod| pod.uses != self.certificate_generation) {
             Phase::Issue
@@ -126,7 +158,7 @@ impl Authority {
             is_unexpired && is_needed
         });
         if phase != Phase::Trust {
-            self.previous_key = None;
+            (self.previous_key, self.replaced_at) = (None, None);
         }
         self
     }

@@ -7,6 +7,8 @@ use std::fmt;
 pub(crate) const CERTIFICATE_GENERATION: &str = "strimzi.io/ca-cert-generation";
 /// The generation of the key in a `*-ca` Secret.
 pub(crate) const KEY_GENERATION: &str = "strimzi.io/ca-key-generation";
+/// When the key in a `*-ca` Secret was created, in milliseconds since 1970. It is removed once that key signs.
+pub(crate) const REPLACED_AT: &str = "ottla.io/replaced-at";
 /// Requests a new certificate for the same key when set to "true" on a `*-ca-cert` Secret.
 pub const FORCE_RENEW: &str = "strimzi.io/force-renew";
 /// Requests a new key when set to "true" on a `*-ca` Secret.
@@ -27,6 +29,11 @@ impl Secret {
     /// Returns an empty Secret, which stands for one that does not exist yet.
     pub fn named(name: impl Into<String>) -> Secret {
         Secret { name: name.into(), ..Secret::default() }
+    }
+
+    /// Returns whether this `*-ca-cert` Secret is the operator's copy of an external authority, which has no key.
+    pub fn is_of_external(&self) -> bool {
+        self.annotations.contains_key(KEY_GENERATION)
     }
 
     /// Returns the value of an annotation, if it is a number.

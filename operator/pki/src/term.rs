@@ -67,7 +67,12 @@ impl Term {
 
     /// Returns the time after which a certificate that expires at `expires` is renewed.
     pub fn renewal_of(self, expires: Timestamp) -> Timestamp {
-        Timestamp(expires.0 - i64::from(self.renewal_days) * DAY_MS)
+        Timestamp(expires.0 - self.renewal_ms())
+    }
+
+    /// Returns the length of the renewal period.
+    pub(crate) fn renewal_ms(self) -> i64 {
+        i64::from(self.renewal_days) * DAY_MS
     }
 
     /// Returns whether a certificate that expires at `expires` is due for renewal.
@@ -77,7 +82,7 @@ impl Term {
 
     /// Returns whether a certificate that expires at `expires` is in the last third of its renewal period.
     pub(crate) fn is_urgent(self, expires: Timestamp, now: Timestamp) -> bool {
-        expires.0 - i64::from(self.renewal_days) * DAY_MS / 3 <= now.0
+        expires.0 - self.renewal_ms() / 3 <= now.0
     }
 }
 

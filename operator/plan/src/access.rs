@@ -36,6 +36,11 @@ impl Access {
         to_cluster(cluster, namespace, &Inquiry::new(world))
     }
 
+    /// Returns where a plan asks for the health of a cluster, if a broker is up. `world` must be complete.
+    pub fn for_health(world: &World, cluster: &str, namespace: &str) -> Option<Access> {
+        to_ready_brokers(cluster, namespace, &Inquiry::new(world))
+    }
+
     /// Returns the access to a plaintext listener.
     pub fn plaintext(address: impl Into<String>) -> Access {
         Access { address: address.into(), credentials: None, is_plaintext: true }
@@ -62,9 +67,28 @@ fn brokers(cluster: &str, world: &World) -> String {
     pods.into_iter().map(address).collect::<Vec<_>>().join(",")
 }
 
+/// Returns the access to two brokers that are up, or `None` if none is. If one freezes, the other answers. Their Service would
+/// keep choosing the frozen one until Kubernetes notices. The first and the last are least likely to share a pool or a zone.
+pub(crate) fn to_ready_brokers(cluster: &str, namespace: &str, inquiry: &Inquiry<'_>) -> Option<Access> {
+    let mut pods = inquiry.world.pods_of(cluster).filter(|(_, pod)| pod.is_broker() && pod.is_up());
+    let each = pods.next().into_iter().chain(pods.last()).map(|(pod, _)| to_node(cluster, namespace, pod, inquiry));
+    each.reduce(|first, second| Access { address: format!("{first},{second}"), ..first })
+}
+
 /// Returns the access to the broker of one pod, ready or not.
 pub(crate) fn to_node(cluster: &str, namespace: &str, pod: &str, inquiry: &Inquiry<'_>) -> Access {
     to_port(cluster, namespace, pod, names::REPLICATION_PORT, inquiry)
+}
+
+/// Returns the access to the controllers in these pods, or `None` if there are none.
+pub(crate) fn to_controllers<'a>(
+    cluster: &str,
+    namespace: &str,
+    pods: impl Iterator<Item = &'a str>,
+    inquiry: &Inquiry<'_>,
+) -> Option<Access> {
+    let each = pods.map(|pod| to_port(cluster, namespace, pod, names::CONTROL_PLANE_PORT, inquiry));
+    each.reduce(|all, one| Access { address: format!("{all},{one}"), ..all })
 }
 
 /// Returns the access to one of a pod's inter-node listeners.

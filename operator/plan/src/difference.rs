@@ -187,7 +187,7 @@ fn identity(element: &Value) -> &Value {
 
 /// Returns whether `present` contains everything in `wanted`. Empty values may be absent, because Kubernetes drops
 /// them.
-fn contains(present: &Value, wanted: &Value) -> bool {
+pub(crate) fn contains(present: &Value, wanted: &Value) -> bool {
     match (present, wanted) {
         (Value::Object(present), Value::Object(wanted)) => {
             wanted.iter().all(|(key, wanted)| contains_field(key, present.get(key).unwrap_or(&Value::Null), wanted))

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use crate::plan::{Action, Plan, Wait};
 use crate::render;
-use crate::rules::{Pass, roll};
+use crate::rules::{Pass, metrics, roll};
 use crate::status;
 use crate::suspended;
 use crate::validate;
@@ -88,11 +88,12 @@ pub(crate) fn plan(pass: &Pass<'_>) -> Option<Plan> {
         |pool: &&KafkaNodePool| (pool.name().to_owned(), condition::with_conditions(pool, conditions.clone(), now));
     let pool_statuses = pools.iter().map(of_pool).collect();
     conditions.extend(condition::warnings(&findings.warnings, &Subject::Kafka));
-    let status = KafkaStatus {
+    let mut status = KafkaStatus {
         phase: Some(phase.to_owned()),
         ready_brokers: Some(format!("{}/0", status::count_brokers(name, None, world).0)),
         ..condition::observed(kafka, conditions, now)
     };
+    status::set_figures(&mut status, None, &metrics::expiries(name, world));
     let status = status.encode_over(kafka.status.json());
     let mut plan = suspended::serve(pass, Plan { status, pool_statuses, waits, ..Plan::default() });
     if phase == WAKING {

@@ -2,16 +2,17 @@
 //! cluster.
 
 use ottla_crds::raw::{Kafka, KafkaNodePool};
-use ottla_model::names;
+use ottla_model::{condition, names};
 use ottla_vocabulary::Timestamp;
+use serde_json::Value;
 
 use crate::layout::Layout;
 use crate::plan::Plan;
 use crate::question::Inquiry;
-use crate::rules::{Pass, backup, controllers, detached, pod_identity};
+use crate::rules::{Pass, backup, certificates, controllers, detached, pod_identity};
 use crate::settings::Settings;
 use crate::world::World;
-use crate::{adoption, hibernation, running, suspended, validate};
+use crate::{adoption, hibernation, prune, running, suspended, trash, validate};
 
 /// Plans for one Kafka resource. `pools` may include the pools of other clusters.
 ///
@@ -22,12 +23,23 @@ pub fn plan_kafka(kafka: &Kafka, pools: &[KafkaNodePool], world: &World, setting
     let mut plan = adoption::plan(pass).unwrap_or_else(|| layout.report(pass, plan_own(pass)));
     pod_identity::add_to(&mut plan, pass);
     detached::add_to(&mut plan, pass);
+    certificates::loss::announce(&mut plan, pass);
     let plan =
         Plan { is_dormant: controllers::are_dormant(pass, &plan.status), questions: inquiry.questions(), ..plan };
     match plan.questions.is_empty() {
         true => plan,
         false => Plan { actions: Vec::new(), issued: Vec::new(), ..plan },
     }
+}
+
+/// Returns the status of a pool whose Kafka does not exist. A pool that never had nodes may only have been applied first,
+/// which must not fail a deployment.
+pub fn pool_unserved(pool: &KafkaNodePool, message: &str, now: Timestamp) -> Value {
+    let conditions = match pool.status.node_ids {
+        Some(_) => condition::unready(false, "NotServed", message),
+        None => condition::underway("NotServed", message),
+    };
+    condition::with_conditions(pool, conditions, now)
 }
 
 /// Plans for a cluster that is Ottla's alone.
@@ -41,9 +53,13 @@ pub(crate) fn plan_own(pass: &Pass<'_>) -> Plan {
     let (spec, mut findings) = validate::validate(pass);
     hibernation::inspect(pass, &mut findings);
     backup::inspect(pass, &mut findings);
+    prune::inspect(pass, &mut findings);
     // The rules run even after a refusal, so that all errors are reported at once.
     match spec.map(|spec| running::decide(pass, spec, &mut findings)) {
-        Some((decided, plan)) if findings.refusals.is_empty() => running::conclude(pass, decided, plan, findings),
+        Some((decided, plan)) if findings.refusals.is_empty() => {
+            trash::inspect(pass, &decided.cluster, &plan, &mut findings);
+            running::conclude(pass, decided, plan, findings)
+        }
         _ => suspended::plan_refused(pass, findings),
     }
 }

@@ -17,6 +17,9 @@
 //! - [`upkeep`] and [`cruise_control`] hold the facts and the settings for the balancer.
 //! - [`recovery`] brings a deleted cluster back from its volumes.
 //! - [`topics`], [`users`] and [`binding`] plan for one KafkaTopic, KafkaUser and KafkaAccess.
+//! - [`prune`] decides whether the topics of deleted KafkaTopics wait for an approval, and [`trash`] says whether they can
+//!   be restored.
+//! - [`forecast`] predicts what these plans will do after a commit.
 //! - [`tenancy`] holds the grants that confine those of other namespaces, and [`scrapers`] keeps tenants from metrics.
 //!
 //! ```
@@ -39,6 +42,7 @@ pub mod binding;
 pub mod cruise_control;
 pub mod difference;
 mod effect;
+pub mod forecast;
 pub mod hibernation;
 pub mod image;
 pub mod inspect;
@@ -50,6 +54,7 @@ pub mod parts;
 pub mod plan;
 pub mod platform;
 pub mod progress;
+pub mod prune;
 pub mod question;
 pub mod quotas;
 pub mod recovery;
@@ -64,6 +69,7 @@ pub mod surroundings;
 mod suspended;
 pub mod tenancy;
 pub mod topics;
+pub mod trash;
 pub mod upkeep;
 pub mod users;
 pub mod validate;

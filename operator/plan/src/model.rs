@@ -377,6 +377,8 @@ pub struct TopicController {
     pub alterable: Option<BTreeSet<String>>,
     /// The other namespaces that it serves.
     pub tenants: Tenants,
+    /// The prunes that the owner of the cluster has approved or cancelled.
+    pub prunes: crate::prune::Answers,
 }
 
 /// The user controller of a cluster, with the cluster settings that it needs.

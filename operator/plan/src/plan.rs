@@ -38,6 +38,8 @@ pub struct Plan {
     pub waits: Vec<Wait>,
     /// The certificates that the actions issue, with the reasons.
     pub issued: Vec<String>,
+    /// The events to publish on the resource.
+    pub events: Vec<Event>,
     /// The refusals of a Kafka resource and its pools. The statuses have them too, but joined.
     pub refusals: Vec<ottla_model::finding::Finding>,
     /// Messages about settings that are not needed.
@@ -50,6 +52,8 @@ pub struct Plan {
     pub status: Value,
     /// The statuses of its pools, by name.
     pub pool_statuses: BTreeMap<String, Value>,
+    /// The health that the status shows, and where the shell asks for it again. `None` if no broker was asked.
+    pub health: Option<(Access, crate::question::Health)>,
     /// How the operator reaches the brokers to serve topics and users. `None` for a refused cluster that has never run.
     pub access: Option<Access>,
     /// Whether topics and users must wait, because the brokers hibernate or are being restored.
@@ -69,6 +73,19 @@ pub struct Plan {
     pub console: ottla_model::console::Publishing,
     /// The annotations of a resource that Strimzi runs, or whose adoption is unfinished.
     pub adoption: Option<crate::adoption::Report>,
+}
+
+/// An event on the resource that a plan is for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Event {
+    /// Its reason, such as `CaRenewed`.
+    pub reason: &'static str,
+    /// Whether its type is `Warning` rather than `Normal`.
+    pub is_warning: bool,
+    /// Its message.
+    pub note: String,
+    /// The object whose write it reports. It is published only once that write has succeeded.
+    pub after: Option<ObjectKey>,
 }
 
 /// One change to Kubernetes or to the brokers.

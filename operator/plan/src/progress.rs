@@ -82,7 +82,7 @@ pub(crate) fn needs(objects: &[Object], key: &ObjectKey) -> BTreeSet<ObjectKey> 
             Some((set, _)) => ObjectKind::StatefulSet.named(set),
             None => return BTreeSet::new(),
         },
-        ObjectKind::Secret => return encrypted_from(objects, key).unwrap_or_else(|| signed_by(objects, &key.name)),
+        ObjectKind::Secret => return encrypted_from(objects, key).unwrap_or_else(|| signed_by(objects, key)),
         // That Secret records which Certificates were created.
         ObjectKind::Certificate => {
             return BTreeSet::from([ObjectKind::Secret.named(names::operator_certificates(cluster_of(objects)))]);
@@ -117,17 +117,20 @@ fn encrypted_from(objects: &[Object], key: &ObjectKey) -> Option<BTreeSet<Object
     (encrypted == key.name).then(|| BTreeSet::from([plain, passwords].map(|name| ObjectKind::Secret.named(name))))
 }
 
-/// Returns the Secret that must be written before this one: a CA's key before its certificate, and that before the
-/// certificates it signs. CA Secrets are recognized by their names.
-fn signed_by(objects: &[Object], secret: &str) -> BTreeSet<ObjectKey> {
+/// Returns the Secrets that must be written before this one: a CA's key before its certificate, and that before the
+/// certificates it signs and the truststores that have it. CA Secrets are recognized by their names.
+fn signed_by(objects: &[Object], secret: &ObjectKey) -> BTreeSet<ObjectKey> {
     let authorities = [Role::Cluster, Role::Clients].map(|role| names::authority(cluster_of(objects), role));
-    let [[_, signer], _] = &authorities;
-    let of_authority = authorities.iter().find(|secrets| secrets.iter().any(|name| name == secret));
-    let needed = match of_authority {
-        Some([key, _]) => key,
-        None => signer,
+    let [[_, signer], [_, of_clients]] = &authorities;
+    // A clients CA that brokers trust and that was never stored would look like a lost one.
+    let trusts_users =
+        |object: &Object| object.key == *secret && object.body["data"][names::CLIENTS_TRUSTSTORE].is_string();
+    let needed = match authorities.iter().find(|secrets| secrets.contains(&secret.name)) {
+        Some([key, _]) => vec![key],
+        None if objects.iter().any(trusts_users) => vec![signer, of_clients],
+        None => vec![signer],
     };
-    (needed != secret).then(|| ObjectKind::Secret.named(needed)).into_iter().collect()
+    needed.into_iter().filter(|name| **name != secret.name).map(|name| ObjectKind::Secret.named(name)).collect()
 }
 
 /// Returns the objects that a StatefulSet or its pods refer to.

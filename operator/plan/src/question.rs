@@ -8,6 +8,8 @@
 //! guess. A new kind of question needs a variant here, a method of [`Inquiry`], and an answer in the shell.
 
 mod display;
+mod health;
+mod offline;
 
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -21,12 +23,14 @@ use ottla_pki::{KeySize, PrivateKey};
 use ottla_vocabulary::{NodeId, Secret, Uuid};
 use serde_json::Value;
 
+pub use self::health::{Figures, Health};
+pub(crate) use self::offline::is_unanswered;
 use crate::access::Access;
 use crate::adoption::Custody;
 use crate::platform::Socket;
 use crate::quotas::Quotas;
 use crate::rules::client_zones::MachineNetwork;
-use crate::rules::metrics::{self, CheckedRules};
+use crate::rules::metrics::CheckedRules;
 use crate::world::World;
 
 /// The maximum number of planning rounds in one pass. Answers can lead to further questions, but only along short
@@ -47,6 +51,8 @@ pub enum Question {
     Members(Access),
     /// The voters of the cluster, from whichever of these controllers is active.
     Quorum(Access),
+    /// The figures for the status. A shell repeats this question between passes, and plans again if the answer changes.
+    Health(Access),
     /// The log directories of the broker at this address, with their replicas.
     Directories(Access),
     /// The default quotas of users.
@@ -99,7 +105,7 @@ pub enum Question {
     },
     /// The KafkaConnectors that name the planned resource.
     Connectors,
-    /// The result of [`metrics::check_rules`] for this text. It is slow to compute, so the shell remembers it.
+    /// The result of [`crate::rules::metrics::check_rules`] for this text. It is slow, so the shell remembers it.
     MetricsRules(String),
     /// The local ports that the machine assigns to these sockets.
     Ports(BTreeSet<Socket>),
@@ -127,6 +133,8 @@ pub enum Answer {
     Assignments(Result<Assignments, String>),
     /// To [`Question::Members`] and [`Question::Quorum`]: the members, or why the nodes gave no answer.
     Members(Result<Members, String>),
+    /// To [`Question::Health`].
+    Health(Health),
     /// To [`Question::Directories`]: the directories, or why the broker gave no answer.
     Directories(Result<Vec<ObservedDirectory>, String>),
     /// To [`Question::DefaultQuotas`]: the quotas, or why the brokers gave no answer.
@@ -424,6 +432,11 @@ impl<'a> Inquiry<'a> {
         self.open.borrow_mut().retain(|question| !matches!(question, Question::PrivateKey { .. }));
     }
 
+    /// Returns whether any question is open, so that the steps decided so far may be incomplete.
+    pub(crate) fn has_questions(&self) -> bool {
+        !self.open.borrow().is_empty()
+    }
+
     /// Returns the open questions. Questions for brokers are deferred until all objects are read, because those may
     /// include the certificates needed to connect.
     pub fn questions(self) -> Vec<Question> {
@@ -445,55 +458,5 @@ impl<'a> Inquiry<'a> {
 
     fn ask(&self, question: Question) {
         self.open.borrow_mut().insert(question);
-    }
-}
-
-/// The error for questions to brokers when none is available.
-const SILENCE: &str = "no broker can be asked";
-/// The error for questions about machines when there is no Kubernetes.
-const ABSENCE: &str = "there is no Kubernetes that could be asked";
-
-impl Question {
-    fn is_for_brokers(&self) -> bool {
-        matches!(
-            self,
-            Question::Partitions(_)
-                | Question::Assignments(_)
-                | Question::Members(_)
-                | Question::Quorum(_)
-                | Question::Directories(_)
-                | Question::DefaultQuotas(_)
-                | Question::TieredTopics(_)
-                | Question::TopicValues(..)
-                | Question::OwnValues(..)
-                | Question::Login { .. }
-                | Question::Settings { .. }
-        )
-    }
-
-    /// Returns the answer to use offline: objects do not exist, and brokers do not answer. Returns `None` for ports,
-    /// passwords and private keys, which must be allocated or generated.
-    pub fn unanswered(&self) -> Option<Answer> {
-        match self {
-            Question::Object(_) => Some(Answer::Object(None)),
-            Question::Partitions(_) => Some(Answer::Partitions(Err(SILENCE.to_owned()))),
-            Question::Assignments(_) => Some(Answer::Assignments(Err(SILENCE.to_owned()))),
-            Question::Members(_) | Question::Quorum(_) => Some(Answer::Members(Err(SILENCE.to_owned()))),
-            Question::Directories(_) => Some(Answer::Directories(Err(SILENCE.to_owned()))),
-            Question::TieredTopics(_) => Some(Answer::TieredTopics(Err(SILENCE.to_owned()))),
-            Question::TopicValues(..) | Question::OwnValues(..) => Some(Answer::TopicValues(Err(SILENCE.to_owned()))),
-            Question::DefaultQuotas(_) => Some(Answer::DefaultQuotas(Err(SILENCE.to_owned()))),
-            Question::Login { .. } => Some(Answer::Login(Err(SILENCE.to_owned()))),
-            Question::Settings { .. } => Some(Answer::Settings(Err(SILENCE.to_owned()))),
-            Question::MachineLabel { .. } => Some(Answer::MachineLabel(Err(ABSENCE.to_owned()))),
-            Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
-            Question::MachineNetworks(_) => Some(Answer::MachineNetworks(Err(ABSENCE.to_owned()))),
-            Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
-            Question::MayCreate(_) => Some(Answer::MayCreate(true)),
-            Question::Custody { .. } => Some(Answer::Custody(None)),
-            Question::Connectors => Some(Answer::Connectors(Vec::new())),
-            Question::MetricsRules(text) => Some(Answer::MetricsRules(metrics::check_rules(text))),
-            Question::Ports(_) | Question::Password(_) | Question::PrivateKey { .. } => None,
-        }
     }
 }

@@ -3,6 +3,7 @@
 //! The result is complete: any object of the cluster that is not rendered here is pruned.
 
 mod certificate;
+mod changes;
 mod claim;
 mod config_map;
 mod disruption_budget;
@@ -25,6 +26,7 @@ use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
 
 pub(crate) use certificate::render as certificate;
+pub(crate) use changes::{Changes, changes};
 pub(crate) use claim::templates as claim_templates;
 pub(crate) use config_map::without_founding;
 pub(crate) use disruption_budget::render as disruption_budget;
@@ -33,10 +35,11 @@ pub(crate) use key_password::is_mounted as has_key_password;
 pub(crate) use node::nodes;
 pub use node::{Liveness, NodeState, WantedNode, WantedVolume};
 pub(crate) use pod::fingerprint as template_fingerprint;
-pub(crate) use pod::{configuration_hash, volumes_of};
+pub(crate) use pod::{cluster_id_of, configuration_hash, volumes_of};
 pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;
-pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates};
+pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates, retained_authorities};
+pub(crate) use stateful_set::render as stateful_set;
 
 use crate::model::{Cluster, Metadata, Restore, Spec};
 use crate::parts::{self, mark};

@@ -13,7 +13,7 @@
 //!
 //! | subject | rules |
 //! |---|---|
-//! | nodes that join or leave | `founding`, `removal`, `orphans`, `detached`, `internal_topics`, `copies` |
+//! | nodes that join or leave | `founding`, `leftovers`, `removal`, `orphans`, `detached`, `internal_topics`, `copies` |
 //! | volumes | `add_volume`, `remove_volume`, [`growth`], `resizing`, `new_disks`, `retention` |
 //! | healing and rebalances | `absences`, [`lost_disks`], `capacities` |
 //! | access for clients | `addresses`, `hosts`, `certificates`, `guards`, `default_quotas`, [`client_zones`], [`console`] |
@@ -21,7 +21,7 @@
 //! | restarts and drains | [`roll`], `evictions`, [`settling`], [`upgrade`] |
 //! | metadata for other programs | [`pod_identity`] |
 //! | other objects | [`backup`], `controllers`, `pruning` |
-//! | refusals and warnings | `checks`, `ownership`, `pool_size`, `tiered`, `failure_domains`, `services`, `metadata_version` |
+//! | refusals and warnings | `checks`, `ownership`, `quorums`, `pool_size`, `tiered`, `failure_domains`, `services`, `metadata_version` |
 
 pub(crate) mod absences;
 pub(crate) mod add_volume;
@@ -43,6 +43,7 @@ pub mod growth;
 pub(crate) mod guards;
 pub(crate) mod hosts;
 pub(crate) mod internal_topics;
+pub(crate) mod leftovers;
 pub mod logging;
 pub mod lost_disks;
 pub(crate) mod metadata_version;
@@ -54,6 +55,7 @@ pub mod pod_identity;
 pub(crate) mod pods;
 pub(crate) mod pool_size;
 pub(crate) mod pruning;
+pub(crate) mod quorums;
 pub mod racks;
 pub(crate) mod reconfigure;
 pub mod relabel;

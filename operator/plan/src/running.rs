@@ -13,8 +13,8 @@ use crate::rules::logging::{self, OperatorLevels};
 use crate::rules::upgrade::{self, Upgrading};
 use crate::rules::{
     Pass, Steps, absences, addresses, backup, capacities, checks, client_zones, console, controllers, default_quotas,
-    detached, founding, growth, guards, internal_topics, lost_disks, metrics, orphans, pods, pool_size, pruning,
-    removal, remove_volume, retention, roll, services,
+    detached, founding, growth, guards, internal_topics, leftovers, lost_disks, metrics, orphans, pods, pool_size,
+    pruning, quorums, removal, remove_volume, retention, roll, services,
 };
 use crate::upkeep::Upkeep;
 use crate::{access, platform, render, status};
@@ -35,6 +35,9 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     // The first rules decide the nodes, the listeners and the configuration.
     pass.inquiry.need_ports(platform::missing_ports(&spec));
     let (nodes, leaving) = removal::decide(pass, &spec, findings);
+    let marking = leftovers::decide(pass, &spec, &leaving, findings);
+    let (nodes, isolating) = founding::isolation::decide(pass, &spec, nodes);
+    quorums::inspect(pass, &spec, &nodes, findings);
     let (upkeep, absent) = absences::decide(pass, &spec, &nodes, findings);
     let restore = backup::decide_restore(pass, &nodes);
     let balancing = capacities::decide(pass, &spec, &nodes, findings);
@@ -62,8 +65,9 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     // Removals come first in the plan, because a node may leave its ConfigMap only after it was unregistered.
     let (withdrawing, orphaned) = (founding::withdraw(pass, &leaving), orphans::decide(pass, &cluster));
     let of_topics = Steps::from_iter([replicating, exempting]);
+    let of_nodes = Steps::from_iter([marking, leaving, isolating]);
     let mut steps =
-        Steps::from_iter([leaving, withdrawing, orphaned, of_topics, shrinking, exposing, issuing, applying]);
+        Steps::from_iter([of_nodes, withdrawing, orphaned, of_topics, shrinking, exposing, issuing, applying]);
     steps.append(pruning::decide(pass, &cluster, &objects, &steps));
     steps.append(roll::propagate_requests(pass, &cluster));
     steps.append(services::decide(pass, &cluster, findings));
@@ -89,8 +93,9 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: Spec, findings: &mut Findings) -> (D
     pool_size::inspect(pass, &cluster, &objects, findings);
 
     let nodes = cluster.platform.machine().map(|_| render::nodes(&cluster, &objects, pass.world));
-    let (issued, console) = (certificates.issued, console.publishing);
-    let mut plan = Plan { objects, nodes, issued, restart_at, log_levels, balancing, console, ..Plan::default() };
+    let (issued, events, console) = (certificates.issued, certificates.events, console.publishing);
+    let mut plan =
+        Plan { objects, nodes, issued, events, restart_at, log_levels, balancing, console, ..Plan::default() };
     plan.append(steps);
     (Decided { cluster, upkeep, evictions: budget.evictions, upgrading, restore, growing }, plan)
 }

@@ -4,6 +4,8 @@
 //! is left to do.
 
 mod describe;
+mod figures;
+mod outage;
 mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,19 +20,24 @@ use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::hibernation::WAKING;
 use ottla_model::time::text_of;
 use ottla_model::view::Pod;
+use ottla_pki::Role;
 use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::Value;
 
 pub(crate) use self::describe::update_certificates;
 use self::describe::{describe, describe_pool};
+pub(crate) use self::figures::{ask_health, set_figures};
+use self::outage::{Fault, PARTITIONS_OFFLINE, POD_DOWN};
+pub use self::outage::{OUTAGES, outage_events};
 pub(crate) use self::upkeep::with_upkeep;
 use crate::hibernation;
 use crate::model::Cluster;
 use crate::plan::{Action, Plan, Wait};
 use crate::progress::Failure;
+use crate::question::Health;
 use crate::rules::evictions::Evictions;
 use crate::rules::upgrade::Upgrading;
-use crate::rules::{Pass, metadata_version};
+use crate::rules::{Pass, metadata_version, metrics};
 use crate::running::Decided;
 use crate::world::World;
 
@@ -39,7 +46,7 @@ pub const REFUSED: &str = "KubernetesClientException";
 
 /// The condition that announces a planned restart.
 const RESTARTING: &str = "Restarting";
-/// The phase of a cluster that was ready until a node went down.
+/// The phase of a cluster that was ready until an outage began.
 const RECOVERING: &str = "Recovering";
 /// A restart that takes longer counts as an outage. Most take seconds; recovering large logs takes minutes.
 const RESTART_MS_MAX: i64 = 300_000;
@@ -64,8 +71,14 @@ struct Report<'a> {
     brokers: (usize, usize),
     /// The nodes that are or were part of the cluster. The others have yet to join it.
     joined: BTreeSet<NodeId>,
-    /// Whether each of those nodes that should run is ready.
-    are_nodes_up: bool,
+    /// The pods of those nodes that should run and are not ready.
+    down: Vec<&'a str>,
+    /// The pods that are stuck or on a lost machine.
+    faults: BTreeMap<&'a str, Fault>,
+    /// The health of the cluster, if a broker was asked.
+    health: Option<&'a Health>,
+    /// The expiry of each CA that is known.
+    expiries: Vec<(Role, Timestamp)>,
     /// The time of deferred restarts.
     restart_at: Option<Timestamp>,
     /// The cluster's `metadata.version`, if it is known.
@@ -81,6 +94,7 @@ pub(crate) fn report(pass: &Pass<'_>, decided: Option<&Decided>, plan: Plan, mut
     let (Pass { kafka, world, .. }, cluster) = (*pass, decided.map(|decided| &decided.cluster));
     let metadata_version = metadata_version::decide(pass, decided.is_some() && plan.is_at_rest(), &mut findings);
     let joined = joined(kafka, cluster, world);
+    let health = ask_health(pass);
     let report = Report {
         kafka,
         cluster,
@@ -91,7 +105,10 @@ pub(crate) fn report(pass: &Pass<'_>, decided: Option<&Decided>, plan: Plan, mut
         waits: &plan.waits,
         restart_at: plan.restart_at,
         brokers: count_brokers(kafka.name(), cluster, world),
-        are_nodes_up: decided.is_none_or(|decided| are_nodes_up(decided, &joined, world)),
+        down: decided.map(|decided| down(decided, &joined, world)).unwrap_or_default(),
+        faults: outage::of_pods(pass),
+        health: health.as_ref().map(|(_, health)| health),
+        expiries: metrics::expiries(kafka.name(), world),
         joined,
         metadata_version,
         operator_version: &pass.settings.operator_version,
@@ -99,7 +116,8 @@ pub(crate) fn report(pass: &Pass<'_>, decided: Option<&Decided>, plan: Plan, mut
     };
     let (status, pool_statuses) = (of_kafka(&report), of_pools(&report, pass.pools));
     let notes = findings.notes.into_iter().map(|note| note.message).collect();
-    Plan { notes, refusals: findings.refusals, status, pool_statuses, ..plan }
+    let again_at = plan.again_at.into_iter().chain(outage::next_deadline(pass)).min();
+    Plan { notes, refusals: findings.refusals, status, pool_statuses, health, again_at, ..plan }
 }
 
 /// Builds the status of the Kafka resource.
@@ -121,6 +139,10 @@ fn of_kafka(report: &Report<'_>) -> Value {
     status.phase = Some(phase.to_owned());
     let (ready, all) = report.brokers;
     status.ready_brokers = Some(format!("{ready}/{all}"));
+    set_figures(&mut status, report.health, &report.expiries);
+    let is_told = |fault: &&Fault| trouble.is_some_and(|trouble| trouble.message.contains(&fault.message));
+    let untold = report.faults.values().filter(|fault| !is_told(fault));
+    conditions.extend(untold.map(|fault| condition::warning(fault.reason, &fault.message)));
     // A warning that is already the reason for `NotReady` is not repeated.
     conditions.extend(
         of_warnings.into_iter().filter(|warning| trouble.is_none_or(|trouble| warning.reason() != trouble.reason)),
@@ -130,7 +152,8 @@ fn of_kafka(report: &Report<'_>) -> Value {
     }
     if let Some(cluster) = report.cluster {
         describe(cluster, report, &mut status);
-        if is_ready && is_settled {
+        // An offline partition must not keep a recreated cluster from its healing and its backups.
+        if is_settled && trouble.is_none_or(|trouble| trouble.reason == PARTITIONS_OFFLINE) {
             status.operator_last_successful_version = Some(report.operator_version.to_owned());
         }
     }
@@ -177,12 +200,12 @@ fn joined(kafka: &Kafka, cluster: Option<&Cluster>, world: &World) -> BTreeSet<N
     nodes.filter(|node| known.contains(&node.id.0.into()) || is_ready(&node.pod)).map(|node| node.id).collect()
 }
 
-/// Returns whether every node that has joined the cluster and should run is ready, except for emptied brokers.
-fn are_nodes_up(decided: &Decided, joined: &BTreeSet<NodeId>, world: &World) -> bool {
+/// Returns the pods of the nodes that have joined the cluster, should run and are not ready, except for emptied brokers.
+fn down<'a>(decided: &'a Decided, joined: &BTreeSet<NodeId>, world: &World) -> Vec<&'a str> {
     let pools = decided.cluster.nodes.pools.iter();
-    let mut nodes =
-        pools.flat_map(|pool| pool.nodes.iter().take(pool.started)).filter(|node| joined.contains(&node.id));
-    nodes.all(|node| world.pod(&node.pod).is_some_and(Pod::is_up) || decided.upkeep.is_emptied(&node.pod))
+    let nodes = pools.flat_map(|pool| pool.nodes.iter().take(pool.started)).filter(|node| joined.contains(&node.id));
+    let pods = nodes.map(|node| node.pod.as_str());
+    pods.filter(|pod| !world.pod(pod).is_some_and(Pod::is_up) && !decided.upkeep.is_emptied(pod)).collect()
 }
 
 /// Returns whether a wait is for a node that has yet to join the cluster, and that no client relies on.
@@ -294,6 +317,7 @@ fn of_pools(report: &Report<'_>, pools: &[&KafkaNodePool]) -> BTreeMap<String, V
 pub(crate) fn paused(kafka: &Kafka, now: Timestamp) -> Value {
     let mut status = condition::observed(kafka, vec![condition::paused()], now);
     status.phase = Some("Paused".to_owned());
+    set_figures(&mut status, None, &[]);
     status.encode_over(kafka.status.json())
 }
 
@@ -347,30 +371,56 @@ fn trouble(report: &Report<'_>) -> Option<Trouble> {
         let message = closed.map(|finding| finding.message.as_str()).collect::<Vec<_>>().join("; ");
         return Some(Trouble::stalled(Reason::ListenerNotOpened.name(), message));
     }
+    unreadiness(report)
+}
+
+/// Returns why a cluster with an accepted spec and a listener is not ready.
+fn unreadiness(report: &Report<'_>) -> Option<Trouble> {
     let old = &report.kafka.status;
-    let is_serving = old.holds("Ready") || (was_serving(old) && report.are_nodes_up);
+    let is_serving = old.holds("Ready") || (was_serving(old) && report.down.is_empty());
     let restarting = restarting(report);
-    let is_planned = |wait: &Wait| restarting.as_ref().is_some_and(|new| names_pod(new.message(), wait.pod()));
+    let is_planned = |pod: &str| {
+        !report.faults.contains_key(pod) && restarting.as_ref().is_some_and(|new| names_pod(new.message(), Some(pod)))
+    };
     // An upgrade may pause for days, and has a condition of its own.
     let waits = Vec::from_iter(report.waits.iter().filter(|wait| !matches!(wait, Wait::Upgrade(_))));
+    let outages = Vec::from_iter(waits.iter().filter(|wait| wait.is_outage() && !is_of_joining(report, wait)));
+    let pools = report.cluster.into_iter().flat_map(|cluster| &cluster.nodes.pools);
+    let nodes = pools.flat_map(|pool| pool.nodes.iter().map(move |node| (pool, node)));
+    let planned = nodes.filter(|(_, node)| is_planned(&node.pod)).map(|(pool, node)| (pool, node.id));
+    let of_brokers = report.health.and_then(|health| outage::of_brokers(health, old, &Vec::from_iter(planned)));
     // A serving cluster stays ready during changes. A new cluster becomes ready only when it is complete.
     let is_ready = match is_serving {
-        true => !waits.iter().any(|wait| wait.is_outage() && !is_planned(wait) && !is_of_joining(report, wait)),
+        true => outages.iter().all(|wait| wait.pod().is_some_and(is_planned)),
         false => waits.is_empty() && report.actions.iter().all(|action| action.target().kind.is_optional()),
     };
-    if is_ready {
+    if is_ready && of_brokers.is_none() {
         return None;
     }
-    let has_been_ready = report.kafka.status.has_been_ready();
-    let waits: Vec<String> = waits.iter().map(ToString::to_string).collect();
-    let (reason, what) = match has_been_ready {
-        true if hibernation::is_phase(old.phase()) => (WAKING, "is waking"),
-        true => ("Updating", "is being updated"),
-        false => ("Creating", "is being deployed"),
+    let explain = |wait: &&Wait| match wait.pod().and_then(|pod| report.faults.get(pod)) {
+        Some(fault) if wait.is_outage() => fault.message.clone(),
+        _ => wait.to_string(),
     };
-    let message = match waits.is_empty() {
+    let mut details = Vec::from_iter(waits.iter().map(explain));
+    details.extend(of_brokers.as_ref().map(|fault| fault.message.clone()));
+    let down = Vec::from_iter(outages.iter().filter_map(|wait| wait.pod()).chain(report.down.iter().copied()));
+    let unplanned = down.iter().filter(|pod| !is_planned(pod));
+    let mut causes = Vec::from_iter(unplanned.map(|pod| report.faults.get(pod).map_or(POD_DOWN, |fault| fault.reason)));
+    causes.extend(of_brokers.map(|fault| fault.reason));
+    if causes.is_empty() && !down.is_empty() && old.phase() == RECOVERING {
+        // The restart that is to end an outage is part of it.
+        causes.push(POD_DOWN);
+    }
+    let (reason, what) = match OUTAGES.into_iter().find(|reason| causes.contains(reason)) {
+        Some(PARTITIONS_OFFLINE) if is_ready => (PARTITIONS_OFFLINE, "has an outage"),
+        _ if !old.has_been_ready() => ("Creating", "is being deployed"),
+        _ if hibernation::is_phase(old.phase()) => (WAKING, "is waking"),
+        Some(reason) => (reason, "has an outage"),
+        None => ("Updating", "is being updated"),
+    };
+    let message = match details.is_empty() {
         true => format!("Kafka cluster {what}"),
-        false => format!("Kafka cluster {what}: {}", waits.join("; ")),
+        false => format!("Kafka cluster {what}: {}", details.join("; ")),
     };
     Some(Trouble::passing(reason, message))
 }

@@ -9,7 +9,7 @@ use crate::model::Metadata;
 use crate::settings::Settings;
 
 /// The label with a machine's architecture.
-pub(crate) const ARCHITECTURE: &str = "kubernetes.io/arch";
+pub const ARCHITECTURE: &str = "kubernetes.io/arch";
 
 /// The prefixes of the labels and annotations by which webhooks give a pod a cloud identity or a sidecar. Webhooks see
 /// only new pods.

@@ -20,7 +20,12 @@ use crate::{accepted, access, parts, render, status, validate};
 
 /// Plans for a cluster whose reconciliation is paused.
 pub(crate) fn plan_paused(pass: &Pass<'_>) -> Plan {
-    let plan = serve(pass, Plan { status: status::paused(pass.kafka, pass.now), ..Plan::default() });
+    // A pool that has outlived an earlier Kafka must no longer say that it has none.
+    let unserved =
+        pass.pools.iter().filter(|pool| pool.status.conditions().iter().any(|it| it.reason() == "NotServed"));
+    let paused = |pool| condition::with_conditions(pool, vec![condition::paused()], pass.now);
+    let pool_statuses = unserved.map(|pool| (pool.name().to_owned(), paused(*pool))).collect();
+    let plan = serve(pass, Plan { status: status::paused(pass.kafka, pass.now), pool_statuses, ..Plan::default() });
     report_budget(pass, plan)
 }
 

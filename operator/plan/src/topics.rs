@@ -170,8 +170,7 @@ fn plan_limited_topic(
     if let Some((reason, message)) = refusal {
         let mut status = condition::observed(resource, not_ready(&warnings, reason, &message), now);
         if reason == Reason::ResourceConflict.name() {
-            status.topic_name = None;
-            status.topic_id = None;
+            (status.topic_name, status.topic_id, status.partitions) = (None, None, None);
             status.applied_retention = None;
         }
         let status = status.encode_over(resource.status.json());
@@ -259,7 +258,7 @@ pub fn asks_for_protection(resource: &KafkaTopic) -> bool {
     is_protected(&settings(resource))
 }
 
-fn is_protected(config: &BTreeMap<String, String>) -> bool {
+pub(crate) fn is_protected(config: &BTreeMap<String, String>) -> bool {
     config.get(DELETION_PROTECTION_KEY).is_some_and(|value| names::is_true(Some(value.trim())))
 }
 
@@ -488,6 +487,7 @@ fn status(
     if let Some(observed) = observed {
         status.topic_name = Some(topic_name(resource).to_owned());
         status.topic_id = Some(observed.id.to_string());
+        status.partitions = Some(observed.partitions.into());
         status.applied_retention = omitted::applied(resource, observed);
     }
     status.replicas_change = target.map(|target| replicas::announce(resource, target));

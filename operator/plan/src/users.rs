@@ -32,10 +32,11 @@ use self::asked::{Asked, Authentication, PasswordSource};
 use self::cert_manager::Issuance;
 pub use self::cert_manager::{Requested, requested};
 pub use self::clients_ca::ClientsCa;
+pub(crate) use self::rights::entry as describe_rule;
 use self::secret::{Contents, OwnPassword};
 use crate::difference::is_up_to_date;
 use crate::model::UserController;
-use crate::plan::Action;
+use crate::plan::{Action, Event};
 use crate::quotas::{self, QuotaChanges, Quotas};
 use crate::rules::certificates;
 use crate::settings::Settings;
@@ -130,6 +131,8 @@ pub struct UserPlan {
     pub secret: Option<Action>,
     /// Why a certificate was issued, if one was.
     pub issued: Option<String>,
+    /// The event for credentials that the change to the Secret replaces.
+    pub event: Option<Event>,
     /// The status to write last. `None` if the resource is being deleted.
     pub status: Option<Value>,
     /// Whether the user waits for something that may arrive soon.
@@ -213,7 +216,9 @@ pub fn plan_user(resource: &KafkaUser, observed: ObservedUser<'_>, around: &Inpu
         }
     };
     let is_waiting = plan.certificate.is_some() || (observed.quotas.is_none() && !asked.quotas.is_empty());
-    UserPlan { status: Some(ready(resource, asked, &findings, around.controller, now)), is_waiting, ..plan }
+    let was_lost = resource.status.secret.is_some() && observed.secret.or(observed.own_password).is_none();
+    let event = secret::describe_rotation(&plan, observed.secret, was_lost);
+    UserPlan { status: Some(ready(resource, asked, &findings, around.controller, now)), is_waiting, event, ..plan }
 }
 
 /// Plans for a deleted KafkaUser that a finalizer holds, which must not prolong the user's access.
@@ -366,7 +371,7 @@ fn foreign_secret(resource: &KafkaUser, key: &ObjectKey) -> Finding {
 
 /// Returns whether a user has a status that does not say `Ready`.
 fn may_have_failed(resource: &KafkaUser) -> bool {
-    resource.status.conditions.is_some() && resource.status.condition("Ready").is_none()
+    resource.status.conditions.is_some() && !resource.status.holds("Ready")
 }
 
 /// Returns the change to the password on the brokers. The password is set before the Secret is written, so brokers know

@@ -294,9 +294,9 @@ pub fn inherited(metadata: &ObjectMeta, settings: &Settings) -> Keys {
         .collect()
 }
 
-/// Returns the cluster id: from the claims, else from the status, else from the resource's uid, which is a random UUID
-/// like Kafka's own ids. A cluster that is recreated over retained claims thus finds its data. Strimzi's claims do not
-/// record the id, so the user may have to provide it.
+/// Returns the cluster id: from the claims, else from the status, else from the pods, else from the resource's uid, which is
+/// a random UUID like Kafka's own ids. A cluster that is recreated over retained claims or running ephemeral nodes thus finds
+/// its data. Strimzi's claims do not record the id, so the user may have to provide it.
 fn cluster_id(kafka: &Kafka, world: &World, findings: &mut Findings) -> Uuid {
     let adopted = kafka.annotation(names::ADOPT_CLAIMS);
     let claims = world.claims().map(|(_, claim)| claim);
@@ -305,7 +305,12 @@ fn cluster_id(kafka: &Kafka, world: &World, findings: &mut Findings) -> Uuid {
     let of_claims = claims.iter().find_map(|claim| claim.annotation(names::CLUSTER_ID)?.parse().ok());
     let of_status = || kafka.status.cluster_id.as_deref().and_then(|text| text.parse().ok());
     let of_user = || adopted.and_then(|text| text.parse().ok());
-    let known = of_claims.or_else(of_status).or_else(of_user);
+    let of_pods = || {
+        let templates = world.stateful_sets_of(kafka.name()).filter(|(_, set)| !set.is_terminating());
+        let pods = world.pods_of(kafka.name()).map(|(_, pod)| pod).filter(|pod| !pod.is_terminating());
+        templates.map(|(_, set)| set.template()).chain(pods).find_map(crate::render::cluster_id_of)
+    };
+    let known = of_claims.or_else(of_status).or_else(of_user).or_else(of_pods);
     if known.is_none() && adopted.is_some() && !claims.is_empty() {
         let message = format!(
             "the annotation {} asks for the claims of Strimzi, and neither they nor the status say the cluster's id: set the \

@@ -146,7 +146,8 @@ impl World {
     /// Iterates over the ConfigMaps that have the labels of a Kafka.
     pub(crate) fn config_maps_of(&self, cluster: &str) -> impl Iterator<Item = (&str, ConfigMap<'_>)> {
         let all = self.of_kind(ObjectKind::ConfigMap).map(|(name, body)| (name, ConfigMap::of(body)));
-        all.filter(move |(_, config)| config.has_our_labels(cluster))
+        // The controller of topics writes its own, which `prune` reads.
+        all.filter(move |(_, config)| config.has_our_labels(cluster) && config.label(names::TOPICS_OF).is_none())
     }
 
     /// Returns the StrimziPodSets of a Kafka.

@@ -52,13 +52,17 @@ pub(crate) async fn apply(
     for certificate in &plan.issued {
         tracing::info!(cluster = %format_args!("{}/{}", owner.namespace(), owner.name()), "{certificate}");
     }
+    report::planned(context, owner, &plan.events, None).await;
     for action in &plan.actions {
         if !applied.progress.may(&plan.objects, action) {
             continue;
         }
         let cluster = format!("{}/{}", owner.namespace(), owner.name());
         tracing::info!(kind = owner.kind.name(), %cluster, "{action}");
-        let Err(error) = execute(context, owner, action, plan, world).await else { continue };
+        let Err(error) = execute(context, owner, action, plan, world).await else {
+            report::planned(context, owner, &plan.events, Some(action.target())).await;
+            continue;
+        };
         tracing::warn!(kind = owner.kind.name(), %cluster, %error, "a step of the plan failed");
         let (is_answer, refusal) = (error.is_answer(), error.refusal());
         if let Some(why) = &refusal {

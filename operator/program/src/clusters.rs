@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
+use futures::StreamExt;
 use ottla_model::tenancy::{qualify, split};
 use ottla_plan::Access;
 use ottla_plan::model::{TopicController, UserController};
@@ -212,6 +213,21 @@ impl Clusters {
         all
     }
 
+    /// Returns a stream that yields the namespace of a cluster whenever the operator's certificates for it are new or have
+    /// changed, which they do in each step of a change of its CA.
+    pub(crate) fn renewals(&self) -> impl futures::Stream<Item = String> {
+        let credentials = || {
+            let links = lock(&self.links);
+            BTreeMap::from_iter(links.iter().map(|(key, link)| (key.clone(), link.access.credentials.clone())))
+        };
+        let mut known = credentials();
+        self.changes().flat_map(move |()| {
+            let before = std::mem::replace(&mut known, credentials());
+            let renewed = known.iter().filter(|(key, now)| before.get(*key) != Some(*now));
+            futures::stream::iter(Vec::from_iter(renewed.map(|((namespace, _), _)| namespace.clone())))
+        })
+    }
+
     /// Returns a stream that yields whenever a cluster has changed.
     pub(crate) fn changes(&self) -> impl futures::Stream<Item = ()> + Send + use<> {
         let mut changes = self.changes.subscribe();
@@ -272,6 +288,22 @@ mod tests {
         let keys = clusters.by(Part::Topics).into_keys().map(|(namespace, name)| format!("{namespace}/{name}"));
         assert_eq!(keys.collect::<Vec<_>>(), ["a/two", "b/one"]);
         assert_eq!(clusters.by(Part::Topics).values().map(|link| link.home()).collect::<Vec<_>>(), ["a", "a"]);
+    }
+
+    #[test]
+    fn only_new_certificates_are_a_renewal() {
+        use futures::FutureExt;
+        let clusters = Clusters::default();
+        let mut renewals = Box::pin(clusters.renewals());
+        let mut learn = |authorities: &str, served| {
+            let credentials = ottla_plan::Credentials { authorities: authorities.into(), identity: Vec::new() };
+            let access = Access { credentials: Some(Arc::new(credentials)), ..access() };
+            clusters.learn("a", "one", Link { access, ..link(served) });
+            renewals.next().now_or_never().flatten()
+        };
+        assert_eq!(learn("old", None).as_deref(), Some("a"), "a recreated cluster may have a new CA");
+        assert_eq!(learn("old", Some("a")), None);
+        assert_eq!(learn("new and old", Some("a")).as_deref(), Some("a"));
     }
 
     #[test]

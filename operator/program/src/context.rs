@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use futures::Future;
 use kube::Client;
 use kube::runtime::controller::Action;
-use kube::runtime::events::{Recorder, Reporter};
 use ottla_crds::Kind;
 pub(crate) use ottla_local::now;
 use tokio::sync::Semaphore;
@@ -17,10 +16,9 @@ use crate::dependents::Dependents;
 use crate::error::{Error, Retries, Rewrites};
 use crate::keys::Keys;
 use crate::metrics::Metrics;
+use crate::recorders::Recorders;
 use crate::settings::{Scope, Settings};
-
-/// The reporting controller of events. Users filter by Strimzi's value.
-const REPORTER: &str = "strimzi.io/cluster-operator";
+use crate::topic::TopicCaches;
 
 /// How many topics, users and connectors are written at a time: enough to keep an API server busy without being throttled by it.
 pub(crate) const WRITES_MAX: usize = 16;
@@ -39,6 +37,8 @@ pub(crate) struct Context {
     pub(crate) settings: Settings,
     /// The clusters, as the topic and user controllers see them.
     pub(crate) clusters: Clusters,
+    /// The KafkaTopics of all watched namespaces.
+    pub(crate) topic_caches: TopicCaches,
     /// The balancers of the clusters.
     pub(crate) balancers: Balancers,
     /// The KafkaAccess resources to wake when a cluster or a user changes.
@@ -46,7 +46,7 @@ pub(crate) struct Context {
     /// The operator's metrics.
     pub(crate) metrics: Arc<Metrics>,
     /// Publishes events.
-    pub(crate) recorder: Recorder,
+    pub(crate) recorders: Recorders,
     /// Objects that were mutated when they were written.
     pub(crate) rewrites: Rewrites,
     /// The resource version at which the previous leader was last seen.
@@ -57,6 +57,8 @@ pub(crate) struct Context {
     pub(crate) writes: Semaphore,
     /// Permits for holding the Secrets and plans of users in memory.
     pub(crate) users: Semaphore,
+    /// The permit for polling the Secret of a user, so that all namespaces share one rate.
+    pub(crate) polls: Semaphore,
     retries: Retries,
     start: Instant,
 }
@@ -64,8 +66,7 @@ pub(crate) struct Context {
 impl Context {
     /// Creates the context at startup.
     pub(crate) fn new(client: Client, watch_client: Client, settings: Settings, metrics: Arc<Metrics>) -> Context {
-        let reporter = Reporter { controller: REPORTER.to_owned(), instance: Some(settings.instance.clone()) };
-        let recorder = Recorder::new(client.clone(), reporter);
+        let recorders = Recorders::new(client.clone(), &settings.instance);
         let (clusters, rewrites, retries) = (Clusters::default(), Rewrites::default(), Retries::default());
         let writes = Semaphore::new(WRITES_MAX);
         let start = Instant::now();
@@ -75,15 +76,17 @@ impl Context {
             watch_client,
             settings,
             clusters,
+            topic_caches: TopicCaches::default(),
             balancers: Balancers::default(),
             dependents: Dependents::default(),
             metrics,
-            recorder,
+            recorders,
             rewrites,
             predecessor,
             keys: Arc::default(),
             writes,
             users: Semaphore::new(USERS_MAX as usize),
+            polls: Semaphore::new(1),
             retries,
             start,
         }

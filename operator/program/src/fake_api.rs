@@ -40,6 +40,8 @@ pub(crate) struct State {
     pub(crate) kafkas: Vec<Value>,
     /// ConfigMaps by name.
     pub(crate) configs: BTreeMap<String, Value>,
+    /// The events that were published.
+    pub(crate) published: Vec<Value>,
     /// Secrets by name.
     pub(crate) secrets: BTreeMap<String, Value>,
     /// The name of a Secret that must not be read.
@@ -249,6 +251,11 @@ impl State {
                 self.resources.get(*name).cloned()
             }
             ("GET", ["kafkas"]) => Some(json!({"metadata": {}, "items": self.kafkas})),
+            ("POST", ["events"]) => {
+                self.published.push(body.clone());
+                Some(body.clone())
+            }
+            ("PATCH", ["events", _]) => Some(body.clone()),
             ("GET", ["configmaps"]) => {
                 let items: Vec<&Value> = self.configs.values().collect();
                 Some(json!({"metadata": {"resourceVersion": "1"}, "items": items}))

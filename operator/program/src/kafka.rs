@@ -1,17 +1,18 @@
 //! The controller of Kafka resources: observe, plan, apply, report.
 //!
-//! A reconciliation is triggered by a change of the resource, its pools or its objects, and periodically.
+//! A reconciliation is triggered by a change of the resource, its pools, its objects or its health, and periodically.
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use futures::stream::BoxStream;
+use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
 use kube::runtime::controller::{Action, Config, Controller};
 use kube::runtime::reflector::{self, ObjectRef, Store};
 use ottla_balancing::Cluster;
-use ottla_crds::Kind;
+use ottla_crds::kafka::KafkaStatus;
+use ottla_crds::{Kind, Part};
 use ottla_model::console::Publishing;
 use ottla_plan::question::ROUNDS_MAX;
 use ottla_plan::{Plan, Question, plan_kafka};
@@ -21,6 +22,7 @@ use crate::clusters::Link;
 use crate::compact::CompactKafka;
 use crate::context::{Context, lock, now};
 use crate::error::Error;
+use crate::health::Monitors;
 use crate::metrics::Present;
 use crate::observe::Observed;
 use crate::owner::{self, Owner, Reference};
@@ -64,14 +66,17 @@ pub(crate) async fn run(
         let pools = watched.pools.clone();
         move || pools.state().iter().map(|pool| Present::of(pool)).collect()
     });
+    let (monitors, outdated) = Monitors::new();
     let controller = Controller::for_stream(resources, store)
         .with_config(Config::default().concurrency(CONCURRENT_MAX))
         .graceful_shutdown_on(stop)
-        .reconcile_on(woken.map(|id| ObjectRef::new(&id.name).within(&id.namespace)));
-    let kafkas = Arc::new(Kafkas { context, watched, last_key_turn: Mutex::new(Instant::now()) });
+        .reconcile_on(stream::select(woken, outdated).map(|id| ObjectRef::new(&id.name).within(&id.namespace)));
+    let kafkas = Arc::new(Kafkas { context, watched, monitors, last_key_turn: Mutex::new(Instant::now()) });
     let results = controller.run(reconcile, |_, _: &Infallible, _| Action::await_change(), Arc::clone(&kafkas));
     wake::drive(results, |namespace, name| {
-        kafkas.watched.forget(&owner::reference(Kind::Kafka, namespace, name));
+        let id = owner::reference(Kind::Kafka, namespace, name);
+        kafkas.watched.forget(&id);
+        kafkas.monitors.follow(&id, None);
         kafkas.context.clusters.forget(namespace, name);
         kafkas.context.balancers.forget(namespace, name);
         kafkas.context.keys.written(namespace, name);
@@ -85,6 +90,7 @@ pub(crate) async fn run(
 struct Kafkas {
     context: Arc<Context>,
     watched: Arc<Watched>,
+    monitors: Monitors,
     /// When the last of the clusters that wait for keys will retry.
     last_key_turn: Mutex<Instant>,
 }
@@ -99,6 +105,7 @@ impl Kafkas {
         let context = &self.context;
         let (namespace, name) = (kafka.namespace(), kafka.name());
         let Some((seen, plan)) = self.plan(kafka).await? else {
+            self.monitors.follow(&kafka.id(), None);
             context.clusters.forget(namespace, name);
             context.balancers.forget(namespace, name);
             return Ok(Action::await_change());
@@ -110,6 +117,7 @@ impl Kafkas {
     async fn carry_out(&self, id: &Reference, seen: Observed, mut plan: Plan) -> Result<Action, Error> {
         let Kafkas { context, watched, .. } = self;
         let (namespace, name) = (id.namespace.as_str(), id.name.as_str());
+        self.monitors.follow(id, plan.health.take());
         let expiries = ottla_plan::rules::metrics::expiries(name, &seen.world);
         // A pass does not always read the Secrets.
         if !expiries.is_empty() {
@@ -136,6 +144,7 @@ impl Kafkas {
             }
         }
         report::cluster(&context.client, &seen, &plan).await?;
+        announce_outages(context, &seen, &plan).await;
         if plan.questions.is_empty() {
             console::publish(context, Kind::Kafka, namespace, name, &plan.console).await;
         }
@@ -196,6 +205,15 @@ impl Kafkas {
             }
         }
     }
+}
+
+/// Publishes the events for an outage that begins or ends with the status that was just written.
+async fn announce_outages(context: &Context, seen: &Observed, plan: &Plan) {
+    if *seen.kafka.status.json() == plan.status || plan.adoption.as_ref().is_some_and(|report| report.leaves_status) {
+        return;
+    }
+    let events = ottla_plan::status::outage_events(&seen.kafka.status, &KafkaStatus::decode(&plan.status));
+    report::planned(context, Owner::from(&seen.kafka), &events, None).await;
 }
 
 /// Plans and answers questions until none is open. Leaves requests for private keys open if too many clusters are
@@ -259,7 +277,12 @@ mod tests {
         let mut context = server.context();
         context.settings.plan.console = Some(ConsoleSettings { secret: "console".to_owned(), impersonates: false });
         let watched = Arc::new(Watched::new(reflector::store().0, Vec::new(), Failures::default(), Duration::ZERO));
-        let kafkas = Kafkas { context: Arc::new(context), watched, last_key_turn: Mutex::new(Instant::now()) };
+        let kafkas = Kafkas {
+            context: Arc::new(context),
+            watched,
+            monitors: Monitors::new().0,
+            last_key_turn: Mutex::new(Instant::now()),
+        };
 
         let service = Object::new(ObjectKind::Service, &json!({"metadata": {"name": "s"}}));
         let (actions, console) = (vec![ottla_plan::Action::Apply(service)], Publishing::Set(Box::default()));

@@ -27,6 +27,7 @@ mod fake_api;
 #[cfg(test)]
 mod fake_broker;
 mod finalizer;
+mod health;
 mod http;
 mod kafka;
 mod keys;
@@ -42,6 +43,7 @@ mod owner;
 mod passes;
 mod plan_command;
 mod queue;
+mod recorders;
 mod report;
 mod resources;
 mod run;

@@ -5,25 +5,30 @@
 //! not depend on the number of resources. [`crate::passes`] drives it with a real watch and a real clock.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use kube::Resource;
 use kube::runtime::watcher::Event;
-use ottla_crds::Marker;
+use ottla_crds::{Kind, Marker};
 use tokio::time::Instant;
 
 use crate::clusters::{Key, Link};
 use crate::compact::CompactResource;
+use crate::context::lock;
+use crate::session::Departures;
 
 /// The most resources in a batch, and so in one request to a broker. 200 topic descriptions take half a megabyte.
 const BATCH_MAX: usize = 200;
-/// The most deleted resources in a batch. It is larger because all of them share one fresh list of the existing
-/// resources.
+/// The most deleted users in a batch. It is larger because all of them share one fresh list of the existing resources.
+/// Deleted topics are never split, so that a prune gets one name and one event.
 const GONE_MAX: usize = 1000;
 /// The delay before a deletion is acted on. Some tools replace a resource by deleting and recreating it, and the
 /// deletion of a namespace or CRD takes a moment to become visible.
 pub(crate) const GRACE: Duration = Duration::from_secs(5);
+/// The longest time for which further deletions of KafkaTopics postpone the first. A prune of thousands takes minutes at
+/// most, and a cluster that never stops deleting must still lose its topics.
+const POSTPONED_MAX: Duration = Duration::from_secs(600);
 
 /// The resources of one kind. `M` is the per-cluster state that is kept between passes.
 pub(crate) struct Members<K: Marker, M> {
@@ -118,6 +123,13 @@ impl<K: Marker, M: Default> Members<K, M> {
         }
     }
 
+    /// Makes a resource due, if it exists. `key` has its namespace and name.
+    pub(crate) fn make_due(&mut self, key: &Key, now: Instant) {
+        if let Some(group) = self.known.get(key).and_then(|compact| self.groups.get_mut(&group_of(compact))) {
+            group.members.set(&key.1, now);
+        }
+    }
+
     /// Updates the links to clusters. When a link changes, all resources of that cluster become due.
     pub(crate) fn follow(&mut self, links: &BTreeMap<Key, Arc<Link>>, now: Instant) {
         for key in links.keys() {
@@ -142,14 +154,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         let (key, group) = self.groups.iter_mut().find(|(_, group)| is_due(group))?;
         let memory = group.memory.take()?;
         group.call = group.call.filter(|call| now < *call);
-        let mut gone = Vec::new();
-        group.gone.retain(|(due, compact)| {
-            let is_taken = *due <= now && gone.len() < GONE_MAX;
-            if is_taken {
-                gone.push(Arc::clone(compact));
-            }
-            !is_taken
-        });
+        let gone = group.take_gone(now);
         let (key, link, names) = (key.clone(), group.link.clone(), group.members.take(now, BATCH_MAX));
         let members = names.iter().filter_map(|name| self.member(&key.0, name)).collect();
         Some(Batch { key, link, memory, members, gone })
@@ -178,13 +183,14 @@ impl<K: Marker, M: Default> Members<K, M> {
 
     /// Returns the uids of a cluster's resources, including departed ones that still need handling.
     pub(crate) fn uids(&self, key: &Key) -> BTreeSet<String> {
-        let Some(group) = self.groups.get(key) else { return BTreeSet::new() };
-        let names = group.members.by_name.keys();
-        let known = names.filter_map(|name| self.known.get(&(key.0.clone(), name.clone())));
-        known
-            .chain(group.gone.iter().map(|(_, compact)| compact))
-            .filter_map(|compact| compact.meta().uid.clone())
-            .collect()
+        let gone = self.groups.get(key).into_iter().flat_map(|group| &group.gone).map(|(_, compact)| compact);
+        self.of_group(key).chain(gone).filter_map(|compact| compact.meta().uid.clone()).collect()
+    }
+
+    /// Returns the uids of a cluster's resources that are not being deleted, or `None` before the first list.
+    pub(crate) fn live_uids(&self, key: &Key) -> Option<BTreeSet<String>> {
+        let live = self.of_group(key).map(|compact| compact.meta()).filter(|meta| meta.deletion_timestamp.is_none());
+        self.is_listed.then(|| live.filter_map(|meta| meta.uid.clone()).collect())
     }
 
     /// Returns the names of a cluster's resources, including departed ones that still need handling.
@@ -197,6 +203,11 @@ impl<K: Marker, M: Default> Members<K, M> {
     /// Returns all resources.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &CompactResource<K>> {
         self.known.values().map(|compact| &**compact)
+    }
+
+    fn of_group(&self, key: &Key) -> impl Iterator<Item = &Arc<CompactResource<K>>> {
+        let names = self.groups.get(key).into_iter().flat_map(|group| group.members.by_name.keys());
+        names.filter_map(|name| self.known.get(&(key.0.clone(), name.clone())))
     }
 
     fn put(&mut self, compact: CompactResource<K>, now: Instant) {
@@ -215,8 +226,14 @@ impl<K: Marker, M: Default> Members<K, M> {
             }
             self.release_claim(&old, now);
         }
-        self.groups.entry(group_of(&compact)).or_default().members.set(&key.1, now);
+        let group = self.groups.entry(group_of(&compact)).or_default();
+        let is_new = !group.members.by_name.contains_key(&key.1);
+        group.members.set(&key.1, now);
         if let Some(topic) = compact.topic() {
+            // In the middle of a revert, the resources that are still missing would pass for a small prune.
+            if is_new && group.gone.iter().any(|(_, last)| last.topic() == Some(topic)) {
+                group.postpone(now);
+            }
             let claim = (key.0, topic.to_owned());
             self.wake(&claim, now);
             if claim.1 != key.1 {
@@ -237,6 +254,7 @@ impl<K: Marker, M: Default> Members<K, M> {
         let Some(group) = self.groups.get_mut(group) else { return };
         group.members.remove(name);
         group.gone.push((now + GRACE, last));
+        group.postpone(now);
     }
 
     fn release_claim(&mut self, old: &CompactResource<K>, now: Instant) {
@@ -287,8 +305,35 @@ impl<K: Marker, M> Group<K, M> {
     /// Returns when the next pass is due; `None` while one is running.
     fn next(&self) -> Option<Instant> {
         self.memory.as_ref()?;
-        let gone = self.gone.iter().map(|(due, _)| *due).min();
-        self.call.into_iter().chain(self.members.first()).chain(gone).min()
+        self.call.into_iter().chain(self.members.first()).chain(self.gone_due()).min()
+    }
+
+    /// Returns when the first departed resource is due.
+    fn gone_due(&self) -> Option<Instant> {
+        let first = self.gone.iter().map(|(due, _)| *due).min()?;
+        let quiet_at = self.departures().and_then(|departures| departures.quiet_at);
+        Some(quiet_at.unwrap_or(first).clamp(first, first + POSTPONED_MAX))
+    }
+
+    /// Takes the departed resources that are due.
+    fn take_gone(&mut self, now: Instant) -> Vec<Arc<CompactResource<K>>> {
+        if self.gone_due().is_none_or(|due| now < due) {
+            return Vec::new();
+        }
+        let count_max = if K::KIND == Kind::KafkaTopic { usize::MAX } else { GONE_MAX };
+        self.gone.extract_if(.., |(due, _)| *due <= now).take(count_max).map(|(_, compact)| compact).collect()
+    }
+
+    /// Restarts the grace period of the departed KafkaTopics of the whole cluster.
+    fn postpone(&self, now: Instant) {
+        if let Some(mut departures) = self.departures() {
+            departures.postpone(now + GRACE);
+        }
+    }
+
+    /// Returns `None` for users, which lose their rights without waiting for each other.
+    fn departures(&self) -> Option<MutexGuard<'_, Departures>> {
+        self.link.as_ref().filter(|_| K::KIND == Kind::KafkaTopic).map(|link| lock(&link.sessions.departures))
     }
 }
 

@@ -120,6 +120,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
         | Question::Assignments(_)
         | Question::Members(_)
         | Question::Quorum(_)
+        | Question::Health(_)
         | Question::Directories(_)
         | Question::DefaultQuotas(_)
         | Question::TieredTopics(_)

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
-use futures::{FutureExt, StreamExt, TryStreamExt};
+use futures::{FutureExt, Stream, StreamExt, TryStreamExt};
 use kube::runtime::watcher::Event;
 use kube::runtime::{WatchStreamExt, watcher};
 use ottla_crds::{Kind, Marker};
@@ -37,6 +37,11 @@ pub(crate) trait Reconciler {
 
     /// Returns the clusters, by the namespace of their resources of this kind.
     fn links(&self, clusters: &Clusters) -> BTreeMap<Key, Arc<Link>>;
+
+    /// Returns the namespaces and names of resources that become due for a reason that their watch does not report.
+    fn woken(&self) -> impl Stream<Item = Key> {
+        futures::stream::pending()
+    }
 
     /// Reconciles a batch. Never fails: failed resources are scheduled for a later batch.
     fn pass(&self, batch: Batch<Self::Kind, Self::Memory>) -> impl Future<Output = Done<Self::Kind, Self::Memory>>;
@@ -74,6 +79,7 @@ pub(crate) async fn run<C: Reconciler>(
     });
     let (mut events, mut stop) = (std::pin::pin!(events), std::pin::pin!(stop));
     let mut changes = std::pin::pin!(context.clusters.changes());
+    let mut woken = std::pin::pin!(reconciler.woken());
     let links = || {
         let mut links = reconciler.links(&context.clusters);
         links.retain(|(home, _), _| namespace.is_none_or(|namespace| namespace == home));
@@ -106,6 +112,7 @@ pub(crate) async fn run<C: Reconciler>(
             () = &mut stop => break,
             Some(Ok(event)) = events.next() => lock(members).on_event(event, Instant::now()),
             Some(()) = changes.next() => lock(members).follow(&links(), Instant::now()),
+            Some(key) = woken.next() => lock(members).make_due(&key, Instant::now()),
             Some(done) = passes.next() => lock(members).settle(done, Instant::now()),
             () = sleep_until(next.unwrap_or_else(|| Instant::now() + IDLE)) => {}
         }

@@ -5,6 +5,8 @@
 //! lacks a single field; a JSON patch loses only that field. A merge patch of a status may include the uid, but the API
 //! server does not check it.
 
+mod pruned;
+
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::api::Patch;
 use kube::runtime::events::{Event, EventType};
@@ -13,6 +15,7 @@ use ottla_connect_plan::connector::still_answered;
 use ottla_crds::kafka::KafkaStatus;
 use ottla_crds::raw::KafkaNodePool;
 use ottla_crds::{CommonStatus, Kind, Status};
+use ottla_model::ObjectKey;
 pub(crate) use ottla_model::condition::not_ready;
 use ottla_model::names::Keys;
 use ottla_plan::{Plan, REFUSED};
@@ -50,8 +53,8 @@ pub(crate) async fn adoption(client: &Client, owner: Owner<'_>, plan: &Plan) -> 
 
 /// Returns whether the Kafka resource and its pools already have the planned statuses.
 pub(crate) fn is_written(seen: &Observed, plan: &Plan) -> bool {
-    *seen.kafka.status.json() == plan.status
-        && of_pools(seen, plan).all(|(pool, planned)| pool.status.json() == planned)
+    pruned::is_stored(Owner::from(&seen.kafka), &plan.status)
+        && of_pools(seen, plan).all(|(pool, planned)| pruned::is_stored(pool.into(), planned))
 }
 
 fn of_pools<'a>(seen: &'a Observed, plan: &'a Plan) -> impl Iterator<Item = (&'a KafkaNodePool, &'a Value)> {
@@ -72,7 +75,7 @@ pub(crate) async fn denied(client: &Client, owner: Owner<'_>, error: &Error) -> 
 
 /// Writes the status of a resource, unless it is unchanged.
 pub(crate) async fn status(client: &Client, owner: Owner<'_>, status: &Value) -> Result<(), Error> {
-    if owner.status == status {
+    if pruned::is_stored(owner, status) {
         return Ok(());
     }
     let patch = json!([
@@ -83,7 +86,11 @@ pub(crate) async fn status(client: &Client, owner: Owner<'_>, status: &Value) ->
     let api = kubernetes::of_kind(client, Some(owner.namespace()), owner.kind);
     match api.patch_status(owner.name(), &kubernetes::patch_params(), &patch).await {
         Err(error) if kubernetes::is_absent(&error) => Ok(()),
-        done => done.map(drop).attempt(|| format!("write the status of {owner}")),
+        done => {
+            let written = done.attempt(|| format!("write the status of {owner}"))?;
+            pruned::learn(owner.kind, status, written.0.status_text());
+            Ok(())
+        }
     }
 }
 
@@ -108,6 +115,25 @@ async fn annotate(client: &Client, owner: Owner<'_>, version: Option<String>, ch
     api.patch(owner.name(), &kubernetes::patch_params(), &Patch::Merge(&patch)).await.map(drop)
 }
 
+/// Publishes the events of a plan that report the write of an object, or those that report none.
+pub(crate) async fn planned(
+    context: &Context,
+    owner: Owner<'_>,
+    events: &[ottla_plan::plan::Event],
+    written: Option<ObjectKey>,
+) {
+    for planned in events.iter().filter(|planned| planned.after == written) {
+        let type_ = if planned.is_warning { EventType::Warning } else { EventType::Normal };
+        let related = written.as_ref().map(|key| ObjectReference {
+            kind: Some(key.kind.name().to_owned()),
+            namespace: Some(owner.namespace().to_owned()),
+            name: Some(key.name.clone()),
+            ..ObjectReference::default()
+        });
+        event(context, owner, type_, planned.reason, "Apply", planned.note.clone(), related).await;
+    }
+}
+
 /// Publishes an event on a resource, where `kubectl describe` shows it. A failure is only logged.
 pub(crate) async fn event(
     context: &Context,
@@ -123,8 +149,12 @@ pub(crate) async fn event(
     while NOTE_BYTES_MAX < note.len() {
         note.pop();
     }
+    let recorder = context.recorders.of(&note);
     let event = Event { type_, reason: reason.to_owned(), note: Some(note), action: action.to_owned(), secondary };
-    if let Err(error) = context.recorder.publish(&event, &owner.object_reference()).await {
+    if let Err(error) = recorder.publish(&event, &owner.object_reference()).await {
         tracing::warn!(%reason, %error, "failed to publish an event");
     }
 }
+
+#[cfg(test)]
+mod tests;

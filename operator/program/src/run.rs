@@ -19,7 +19,7 @@ use crate::leader::Candidate;
 use crate::metrics::Metrics;
 use crate::owner::Reference;
 use crate::settings::Settings;
-use crate::{balancer, binding, connect, discovery, kafka, servers, topic, user, wake};
+use crate::{balancer, binding, connect, discovery, kafka, servers, topic, unserved, user, wake};
 
 /// The read timeout for requests to the API server, which detects dead connections.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -108,12 +108,13 @@ async fn work(context: Context, stopped: &watch::Receiver<bool>) {
         let (watched, owners) = wake::objects(&context, namespace.as_deref());
         let (watched, woken) = (Arc::new(watched), divert(owners, wake_workers.clone(), wake_servers.clone()));
         caches.insert(namespace.clone(), Arc::clone(&watched));
+        let pools = Box::pin(unserved::pools::run(Arc::clone(&context), Arc::clone(&watched), stop_signal(stopped)));
         let clusters = kafka::run(Arc::clone(&context), namespace.clone(), watched, woken, stop_signal(stopped));
         let topics = topic::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
         let users = user::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped));
         let balancers = Box::pin(balancer::run(Arc::clone(&context), namespace.clone(), stop_signal(stopped)));
         let bindings = binding::run(Arc::clone(&context), namespace, stop_signal(stopped));
-        each.push(future::join5(clusters, topics, users, bindings, balancers));
+        each.push(future::join5(future::join(clusters, pools), topics, users, bindings, balancers));
     }
     // Workers of different namespaces can conflict, so one controller serves them all.
     let workers = connect::run(&context, caches.clone(), woken_workers.boxed(), stop_signal(stopped));

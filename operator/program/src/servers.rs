@@ -58,6 +58,8 @@ pub(crate) async fn run(
 ) {
     let servers = Servers::new(context, caches, Arc::default());
     let woken = woken.map(|owner| servers.wake(&owner, Part::Workers));
+    let renewals = context.clusters.renewals().map(|namespace| servers.on_renewal(&namespace));
+    let woken = futures::stream::select(woken, Box::pin(renewals));
     let (on_change, pass) = (|change: &Change| servers.on_change(change), async |item: &Item| servers.pass(item).await);
     let state = (&servers.resources, &servers.queue);
     resources::run((context, &servers.caches), state, &KINDS, woken, on_change, pass, stop).await;
@@ -73,6 +75,17 @@ impl<'a> Servers<'a> {
         match id.kind {
             Kind::Schema => versions.iter().for_each(|version| self.wake(&schemas::registry_of(version), Part::Api)),
             _ => self.wake(id, Part::Workers),
+        }
+    }
+
+    /// Makes the servers beside a cluster follow its CA, which they trust and may have a certificate from.
+    fn on_renewal(&self, namespace: &str) {
+        let resources = self.resources();
+        let servers = Kind::SERVERS.into_iter().flat_map(|kind| resources.of_kind(kind));
+        for (id, _) in servers.filter(|(id, _)| id.namespace == namespace) {
+            // Their cache has the Secrets as they were.
+            watched::of_namespace(&self.caches, namespace).forget(id);
+            self.wake(id, Part::Workers);
         }
     }
 
@@ -189,5 +202,38 @@ impl<'a> Servers<'a> {
 
     fn resources(&self) -> MutexGuard<'_, Resources> {
         lock(&self.resources)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::runtime::reflector;
+    use kube::runtime::watcher::Event;
+    use serde_json::json;
+
+    use super::*;
+    use crate::fake_api::Server;
+    use crate::owner::reference;
+    use crate::resources::{News, Source};
+    use crate::watched::{Failures, Watched};
+
+    #[tokio::test]
+    async fn a_changed_ca_makes_the_registries_beside_it_read_their_secrets_again() {
+        let (source, mut resources) = (Source { kind: Kind::SchemaRegistry, namespace: None }, Resources::default());
+        let watched = Arc::new(Watched::new(reflector::store().0, Vec::new(), Failures::default(), Duration::ZERO));
+        let ids = ["beside", "elsewhere"].map(|namespace| reference(source.kind, namespace, "r"));
+        for id in &ids {
+            let registry = serde_json::from_value(json!({"metadata": {"name": id.name, "namespace": id.namespace}}));
+            resources.on_news(&source, News::Event(Box::new(Event::Apply(registry.unwrap()))));
+            watched.read(id);
+            watched.expect(id, &ottla_plan::Plan::default(), &World::default());
+        }
+        let context = Server::start().await.context();
+        let servers = Servers::new(&context, [(None, Arc::clone(&watched))].into(), Arc::new(Mutex::new(resources)));
+
+        servers.on_renewal("beside");
+        let due = std::iter::from_fn(|| servers.queue.borrow_mut().start(Instant::now()));
+        assert_eq!(Vec::from_iter(due.map(|item| item.cluster)), ids[..1]);
+        assert_eq!(ids.map(|id| watched.world(&id).is_some()), [false, true]);
     }
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use ottla_administration::topics::KnownTopics;
 use ottla_administration::users::KnownUsers;
+use ottla_plan::prune::Prune;
 use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
 use crate::clusters::Link;
@@ -24,6 +25,25 @@ pub(crate) struct Sessions {
     pub(crate) users: Session<KnownUsers>,
     /// Permits for the passes of tenants, in the order of their arrival.
     pub(crate) turns: Semaphore,
+    pub(crate) departures: std::sync::Mutex<Departures>,
+}
+
+/// The recent deletions of a cluster's KafkaTopics, in all namespaces. Only the topics that wait outlive the process.
+#[derive(Default)]
+pub(crate) struct Departures {
+    /// No topic is deleted before this time, so that a prune is seen whole before its first topic goes.
+    pub(crate) quiet_at: Option<tokio::time::Instant>,
+    /// The latest prune.
+    pub(crate) prune: Option<Prune>,
+    /// The name under which that prune waits, unless more KafkaTopics have left since.
+    pub(crate) name: Option<String>,
+}
+
+impl Departures {
+    /// Notes that a KafkaTopic has left or returned, and postpones all deletions.
+    pub(crate) fn postpone(&mut self, until: tokio::time::Instant) {
+        (self.quiet_at, self.name) = (Some(until), None);
+    }
 }
 
 /// A connection with a cache, which one pass uses at a time.
@@ -61,7 +81,8 @@ impl<T> Session<T> {
 
 impl Default for Sessions {
     fn default() -> Sessions {
-        Sessions { topics: Session::new(), users: Session::new(), turns: Semaphore::new(TENANT_PASSES_MAX) }
+        let turns = Semaphore::new(TENANT_PASSES_MAX);
+        Sessions { topics: Session::new(), users: Session::new(), turns, departures: Default::default() }
     }
 }
 

@@ -4,20 +4,23 @@
 //! made by clients. All due topics of a cluster are reconciled together, over one connection.
 //!
 //! In the order of a pass: [`crate::unserved`] explains why no cluster serves a resource, [`topics`] reconciles topics,
-//! [`departure`] finds the topics to delete, and [`record`] stores which topics are deleted with their resources.
+//! [`departure`] finds the topics to delete, [`prune`] deletes them or makes them wait after a [`census`], [`events`]
+//! reports that, and [`record`] stores which topics are deleted with their resources.
 
+mod census;
 mod departure;
+mod events;
 mod origin;
+mod prune;
 mod record;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt, stream};
 use kube::Resource;
 use ottla_administration::topics::{self, TopicResource};
-use ottla_client::{Admin, ClientError};
 use ottla_crds::raw::KafkaTopic;
 use ottla_crds::{Kind, Status};
 use ottla_model::tenancy;
@@ -25,7 +28,9 @@ use ottla_plan::model::TopicController;
 use ottla_plan::topics::{Control, topic_failed, topic_unserved};
 use serde_json::Value;
 
+pub(crate) use self::census::TopicCaches;
 use self::origin::{Origin, Tenant};
+use self::prune::Deletions;
 use self::record::Record;
 use crate::clusters::{Clusters, Key, Link, Part, tenant_of};
 use crate::compact::CompactTopic;
@@ -45,7 +50,7 @@ const RETRY: Duration = Duration::from_secs(30);
 
 /// Reconciles the KafkaTopics of one namespace, or of all, until `stop` completes.
 pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: impl Future<Output = ()>) {
-    let members: Shared<ottla_crds::KafkaTopic, Memory> = Shared::default();
+    let members = context.topic_caches.add(namespace.clone());
     passes::count(&context, &members);
     let topics = Topics { context: Arc::clone(&context), members: Arc::clone(&members) };
     passes::run(&context, namespace.as_deref(), &members, &topics, stop).await;
@@ -65,6 +70,9 @@ struct Memory {
     record: Option<Record>,
     /// The cluster's link at the time when the record was read.
     link: Option<Arc<Link>>,
+    /// Whether the next deletions may be the rest of a prune that waits: this process has not seen them happen, or has
+    /// failed to mark them.
+    may_be_rest: bool,
 }
 
 /// Departed resources that still need handling, and the delay until the retry.
@@ -89,6 +97,7 @@ impl Reconciler for Topics {
             let interval = u64::try_from(controller.interval_ms).map_or(INTERVAL_MIN, Duration::from_millis);
             let next =
                 self.conclude(verdicts, memory.record.as_mut(), interval.max(INTERVAL_MIN), began, |_| true).await;
+            let again = again.into_iter().chain(self.sum_up(&key, &mut memory).await).min();
             return Done { key, memory, next, gone, again };
         }
         let again = match &link {
@@ -127,6 +136,10 @@ impl Topics {
         gone: Vec<Arc<CompactTopic>>,
     ) -> Gone {
         let (mut missed, later) = self.load(key, link, memory, &gone).await;
+        if !missed.is_empty() {
+            lock(&link.sessions.departures).postpone(tokio::time::Instant::now() + GRACE);
+            memory.may_be_rest = true;
+        }
         let (mut open, controller) = (Vec::new(), link.topics.clone().unwrap_or_default());
         for task in tasks {
             match task.early_verdict(&controller, now()) {
@@ -134,7 +147,8 @@ impl Topics {
                 None => open.push(task),
             }
         }
-        let (left, again) = if open.is_empty() && gone.is_empty() {
+        let is_answered = memory.record.as_ref().is_some_and(|record| prune::is_answered(record, &controller.prunes));
+        let (left, again) = if open.is_empty() && gone.is_empty() && !is_answered {
             Gone::default()
         } else if link.is_dormant {
             // The topics are due again when the link changes.
@@ -158,15 +172,28 @@ impl Topics {
     async fn postpone_deletions(&self, key: &Key, memory: &mut Memory, gone: Vec<Arc<CompactTopic>>) -> Gone {
         let Some(record) = &mut memory.record else { return (gone, Some(RETRY)) };
         let written = async {
-            let orphans = departure::topics_to_delete(&self.context, key, record, &gone).await?;
+            let orphans = departure::topics_to_delete(&self.context, key, record, &gone).await?.orphans;
+            let leaving =
+                BTreeSet::from_iter(orphans.iter().filter(|one| !one.is_protected).map(|one| one.uid.as_str()));
             let uids = gone.iter().filter_map(|seen| seen.meta().uid.as_deref());
-            let staying = uids.filter(|uid| orphans.iter().all(|orphan| orphan.uid != *uid || orphan.is_protected()));
+            let staying = uids.filter(|uid| !leaving.contains(uid));
             let released: Vec<_> = staying.map(|uid| (uid, "", Control::Release)).collect();
             record.write(&self.context, released).await
         };
         let Err(error) = written.await else { return Gone::default() };
         tracing::warn!(namespace = key.0, cluster = key.1, %error, "the record of topics was not written");
         (gone, Some(RETRY))
+    }
+
+    /// Tells the Kafka resource how many topics wait. Returns the delay until the next pass, if one is needed.
+    async fn sum_up(&self, key: &Key, memory: &mut Memory) -> Option<Duration> {
+        let record = memory.record.as_mut()?;
+        if let Err(error) = record.write_summary(&self.context).await {
+            tracing::warn!(namespace = key.0, cluster = key.1, %error, "the summary of waiting topics was not written");
+            return Some(RETRY);
+        }
+        // A tenant may have no KafkaTopic left, and only a pass notices that its namespace is deleted.
+        record.waiting().next().map(|_| self.context.settings.full_interval)
     }
 
     /// Removes departed resources from the record of a cluster that does not manage topics, so that their topics stay
@@ -181,9 +208,11 @@ impl Topics {
         let (missed, again) = self.load(key, link, memory, gone).await;
         let Some(record) = &mut memory.record else { return again };
         let uids: Vec<&str> = gone.iter().chain(&missed).filter_map(|seen| seen.meta().uid.as_deref()).collect();
-        let released = uids.into_iter().map(|uid| (uid, "", Control::Release));
+        let waiting = Vec::from_iter(record.waiting().map(|(uid, _, _)| uid.to_owned()));
+        let released =
+            uids.into_iter().chain(waiting.iter().map(String::as_str)).map(|uid| (uid, "", Control::Release));
         match record.write(&self.context, released).await {
-            Ok(()) => None,
+            Ok(()) => self.sum_up(key, memory).await,
             Err(error) => {
                 tracing::warn!(namespace = key.0, cluster = key.1, %error, "the record of topics was not written");
                 again.or(Some(RETRY))
@@ -192,7 +221,7 @@ impl Topics {
     }
 
     /// Reads the record of a new or changed cluster. Returns the recorded resources that no longer exist, except those
-    /// whose final state is already known: `gone`, and any others that are waiting to be handled.
+    /// whose final state is already known: `gone`, and any others that are waiting to be handled or approved.
     async fn load(&self, key: &Key, link: &Arc<Link>, memory: &mut Memory, gone: &[Arc<CompactTopic>]) -> Gone {
         let tenant = match Tenant::read(&self.context, key).await {
             Ok(tenant) => tenant,
@@ -216,7 +245,8 @@ impl Topics {
             Ok(record) => {
                 let mut known = lock(&self.members).uids(key);
                 known.extend(gone.iter().filter_map(|seen| seen.meta().uid.clone()));
-                let entries = record.iter().flat_map(Record::entries).filter(|(uid, _)| !known.contains(*uid));
+                let entries = record.iter().flat_map(Record::entries);
+                let entries = entries.filter(|(uid, entry)| !known.contains(*uid) && entry.prune.is_none());
                 let mut missed: Vec<_> = entries.map(|(uid, entry)| departure::recorded(key, uid, entry)).collect();
                 departure::recall(&self.context, &key.0, &mut missed).await;
                 let again = (!missed.is_empty()).then_some(GRACE);
@@ -246,11 +276,11 @@ impl Topics {
         let asked = async {
             let controller = link.topics.clone().unwrap_or_default();
             topics::reconcile(admin, known, cluster.as_deref(), &controller, open, verdicts, now).await?;
-            match &mut memory.record {
-                _ if gone.is_empty() => Ok(Gone::default()),
-                Some(record) => self.delete(key, record, admin, gone).await,
-                None => Ok((gone.to_vec(), Some(GRACE))),
-            }
+            let Memory { record: Some(record), may_be_rest, .. } = memory else {
+                return Ok((gone.to_vec(), (!gone.is_empty()).then_some(GRACE)));
+            };
+            let (context, controller, departures) = (&*self.context, &controller, &link.sessions.departures);
+            Deletions { context, key, controller, record, admin, departures, may_be_rest }.run(gone).await
         };
         let asked = asked.await;
         match asked {
@@ -260,36 +290,6 @@ impl Topics {
             }
             Err(error) => Err(connection.failed(&error)),
         }
-    }
-
-    /// Deletes the topics of departed resources. Returns the resources whose topics could not be deleted.
-    async fn delete(
-        &self,
-        key: &Key,
-        record: &mut Record,
-        admin: &mut Admin,
-        gone: &[Arc<CompactTopic>],
-    ) -> Result<Gone, ClientError> {
-        let orphans = match departure::topics_to_delete(&self.context, key, record, gone).await {
-            Ok(orphans) => orphans,
-            Err(error) => {
-                tracing::warn!(namespace = key.0, cluster = key.1, %error, "topics of deleted KafkaTopics stay for now");
-                return Ok((gone.to_vec(), Some(RETRY)));
-            }
-        };
-        let refused = Box::pin(departure::delete(&self.context, key, admin, &orphans)).await?;
-        let uid = |seen: &CompactTopic| seen.meta().uid.clone().unwrap_or_default();
-        let (left, handled): (Vec<_>, Vec<_>) =
-            gone.iter().cloned().partition(|seen| refused.contains(uid(seen).as_str()));
-        let handled: Vec<String> = handled.iter().map(|seen| uid(seen)).collect();
-        let released = handled.iter().map(|uid| (uid.as_str(), "", Control::Release));
-        if let Err(error) = record.write(&self.context, released).await {
-            // Retry with the final states. Without them, the next load of the record would delete unmanaged topics too.
-            tracing::warn!(namespace = key.0, cluster = key.1, %error, "deleted topics stay in the record");
-            return Ok((gone.to_vec(), Some(RETRY)));
-        }
-        let again = (!left.is_empty()).then_some(RETRY);
-        Ok((left, again))
     }
 
     /// Adds verdicts that explain why no cluster serves these resources. Returns whether deleted ones may have their
@@ -329,6 +329,12 @@ impl Topics {
         let controls = verdicts.iter().filter_map(|verdict| {
             Some((verdict.resource.meta().uid.as_deref()?, verdict.resource.topic()?, verdict.control))
         });
+        // A KafkaTopic that is applied again takes its topic out of a prune.
+        let named = BTreeSet::from_iter(verdicts.iter().filter_map(|verdict| verdict.resource.topic()));
+        let waiting = record.iter().flat_map(|record| record.waiting());
+        let returned = waiting.filter(|(_, entry, _)| named.contains(entry.topic.as_str()));
+        let returned = Vec::from_iter(returned.map(|(uid, _, _)| uid.to_owned()));
+        let controls = returned.iter().map(|uid| (uid.as_str(), "", Control::Release)).chain(controls);
         if let Some(record) = record
             && let Err(error) = record.write(&self.context, controls).await
         {

@@ -1,4 +1,6 @@
-//! Explains why no cluster of this operator serves a KafkaTopic or KafkaUser.
+//! Explains why no cluster of this operator serves a KafkaTopic, a KafkaUser or a [pool](pools).
+
+pub(crate) mod pools;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -35,7 +37,7 @@ pub(crate) enum Served {
     Elsewhere,
     /// No cluster, for this reason. `is_certain` means that no other operator of Ottla could serve them either.
     Nowhere { why: String, is_certain: bool },
-    /// The same, except that the cluster may be in a namespace that cannot be read.
+    /// The same, except that the cluster may yet serve them: it is rejected, or in a namespace that cannot be read.
     Unseen { why: String, is_certain: bool },
 }
 
@@ -43,6 +45,8 @@ pub(crate) enum Served {
 #[derive(Debug, PartialEq)]
 enum Search {
     Found,
+    /// It was rejected before it had any broker.
+    Rejected,
     /// It is in none of the namespaces that can be read. These are the others.
     NotFound(Vec<String>),
 }
@@ -63,8 +67,7 @@ pub(crate) async fn served(context: &Context, part: Part, key: &Key, link: Optio
     let controller = part.entities().section();
     let nowhere = |why: String, is_certain: bool| Ok(Served::Nowhere { why, is_certain });
     if cluster.is_empty() {
-        let why = format!("the label {} is missing: it must name a Kafka resource", names::CLUSTER);
-        return nowhere(why, false);
+        return nowhere(why_missing(namespace, cluster), false);
     }
     if let (Some(home), cluster) = tenancy::split(cluster) {
         return served_as_tenant(context, namespace, home, cluster).await;
@@ -133,13 +136,28 @@ pub(crate) fn claimed<K: Marker>(resource: &RawResource<K>, mut status: Value, n
     status
 }
 
+/// Explains that a label names no Kafka. `cluster` is empty if there is no label.
+fn why_missing(namespace: &str, cluster: &str) -> String {
+    let label = names::CLUSTER;
+    match cluster {
+        "" => format!("the label {label} is missing: it must name a Kafka resource"),
+        _ => {
+            format!("there is no Kafka {cluster} in the namespace {namespace}: create it, or correct the label {label}")
+        }
+    }
+}
+
 impl Search {
     fn served(self, namespace: &str, cluster: &str) -> Served {
-        let Search::NotFound(unread) = self else { return Served::Elsewhere };
-        let missing = format!(
-            "there is no Kafka {cluster} in the namespace {namespace}: create it, or correct the label {}",
-            names::CLUSTER
-        );
+        let unread = match self {
+            Search::Found => return Served::Elsewhere,
+            Search::Rejected => {
+                let why = format!("Kafka {cluster} is rejected and has no brokers: its status says what to correct");
+                return Served::Unseen { why, is_certain: true };
+            }
+            Search::NotFound(unread) => unread,
+        };
+        let missing = why_missing(namespace, cluster);
         if unread.is_empty() {
             return Served::Nowhere { why: missing, is_certain: true };
         }
@@ -200,8 +218,13 @@ async fn search(context: &Context, part: Part, namespace: &str, cluster: &str) -
     for namespace in namespaces {
         let api = kubernetes::resources::<CompactKafka>(&context.client, namespace);
         match (api.list(&named).await, namespace) {
-            (Ok(found), _) if found.items.iter().any(could_serve) => return Ok(Search::Found),
-            (Ok(_), _) => {}
+            (Ok(found), _) => {
+                if let Some(kafka) = found.items.iter().find(|kafka| could_serve(kafka)) {
+                    let status = kafka.resource().status;
+                    let is_rejected = status.phase() == "Rejected" && !status.has_been_ready();
+                    return Ok(if is_rejected { Search::Rejected } else { Search::Found });
+                }
+            }
             (Err(error), Some(namespace)) if kubernetes::is_denial(&error) => unread.push(namespace.to_owned()),
             (Err(error), _) => return Err(error).attempt(attempt),
         }
@@ -235,6 +258,18 @@ mod tests {
             let found = search(&context, Part::Topics, "a", "my-cluster").await.unwrap();
             assert_eq!(found == Search::Found, expected, "{home} {operators}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_topic_is_not_ready_while_its_recreated_cluster_is_rejected() {
+        let server = Server::start().await;
+        let mut context = server.context();
+        context.settings.scope = Scope::All;
+        let kafka = json!({"metadata": {"name": "c", "namespace": "a"}, "status": {"phase": "Rejected"}});
+        server.state().kafkas = vec![kafka];
+        let served = search(&context, Part::Topics, "a", "c").await.unwrap().served("a", "c");
+        assert!(served.why_not(&topic(FIELD_MANAGER, None, 2)).unwrap().starts_with("Kafka c is rejected"));
+        assert!(!served.is_unserved(), "its deletions wait for the cluster");
     }
 
     /// Returns a ready topic whose conditions `manager` has written.

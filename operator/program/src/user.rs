@@ -1,16 +1,19 @@
 //! The controller of KafkaUsers: reconciles the users on the brokers, and the Secrets with their credentials.
 //!
 //! As with topics, all due users of a cluster are reconciled together. A pass reads their Secrets, has
-//! [`users::reconcile`] change the brokers, and then writes Secrets and statuses.
+//! [`users::reconcile`] change the brokers, and then writes Secrets and statuses. Between passes, [`poll`] looks for
+//! changes to those Secrets.
 
+mod poll;
 mod secret;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures::{StreamExt, stream};
+use futures::{Stream, StreamExt, stream};
 use kube::Resource;
+use kube::runtime::events::EventType;
 use ottla_administration::users::{self, Common, Reconciled};
 use ottla_client::ClientError;
 use ottla_crds::raw::KafkaUser;
@@ -22,6 +25,7 @@ use ottla_plan::model::UserController;
 use ottla_plan::users::{ClientsCa, Requested, UserPlan, requested, secrets, user_failed, user_unserved, user_waiting};
 use serde_json::Value;
 
+use self::poll::Poll;
 use crate::clusters::{Clusters, Key, Link, Part, tenant_of};
 use crate::compact::CompactUser;
 use crate::connection::Unreachable;
@@ -31,7 +35,7 @@ use crate::members::{Batch, Done, Member};
 use crate::passes::{self, Reconciler, Shared};
 use crate::session::State;
 use crate::unserved::{claimed, served};
-use crate::{apply, observe, report};
+use crate::{apply, observe, owner, report};
 
 /// The lower bound of the periodic reconciliation interval.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -42,13 +46,14 @@ const RETRY: Duration = Duration::from_secs(10);
 pub(crate) async fn run(context: Arc<Context>, namespace: Option<String>, stop: impl Future<Output = ()>) {
     let members: Shared<ottla_crds::KafkaUser, ()> = Shared::default();
     passes::count(&context, &members);
-    let users = Users { context: Arc::clone(&context), members: Arc::clone(&members) };
+    let users = Users { context: Arc::clone(&context), members: Arc::clone(&members), poll: Poll::default() };
     passes::run(&context, namespace.as_deref(), &members, &users, stop).await;
 }
 
 struct Users {
     context: Arc<Context>,
     members: Shared<ottla_crds::KafkaUser, ()>,
+    poll: Poll,
 }
 
 /// A due user, with its own Secret and the Secret that holds a user-provided password.
@@ -65,6 +70,10 @@ impl Reconciler for Users {
 
     fn links(&self, clusters: &Clusters) -> BTreeMap<Key, Arc<Link>> {
         clusters.by(Part::Users)
+    }
+
+    fn woken(&self) -> impl Stream<Item = Key> {
+        self.poll.changes(&self.context)
     }
 
     async fn pass(&self, batch: Batch<ottla_crds::KafkaUser, ()>) -> Done<ottla_crds::KafkaUser, ()> {
@@ -91,13 +100,14 @@ impl Reconciler for Users {
         }
         let count = u32::try_from(members.len()).unwrap_or(u32::MAX).min(USERS_MAX);
         let _permits = self.context.users.acquire_many(count).await;
-        let tasks = stream::iter(members).map(|member| self.task(member, controller)).buffered(WRITES_MAX);
+        let tasks = stream::iter(members).map(|member| self.task(member, controller, interval)).buffered(WRITES_MAX);
         let tasks: Vec<Task> = tasks.collect().await;
         let clients_ca = self.clients_ca(tenancy::split(&key.1).1, link, controller, &tasks).await;
         let (tenant, settings) = (tenant_of(&key).map(str::to_owned), self.context.settings.plan.clone());
         let common = Common { controller: controller.clone(), tenant, clients_ca, settings, now };
         match self.control(&key, link, &tasks, common).await {
-            Ok(Reconciled { mut verdicts, not_removed, has_more_removals }) => {
+            Ok(Reconciled { mut verdicts, removed, not_removed, has_more_removals }) => {
+                Box::pin(self.announce_removals(&key, link, &removed)).await;
                 for (name, error) in &not_removed {
                     tracing::warn!(namespace = key.0, cluster = key.1, user = name, %error, "failed to delete a user without a KafkaUser");
                 }
@@ -125,7 +135,12 @@ impl Reconciler for Users {
 
 impl Users {
     /// Reads the Secrets of a user, unless the user is paused, being deleted or unreadable.
-    async fn task(&self, member: Member<ottla_crds::KafkaUser>, controller: &UserController) -> Task {
+    async fn task(
+        &self,
+        member: Member<ottla_crds::KafkaUser>,
+        controller: &UserController,
+        interval: Duration,
+    ) -> Task {
         let (compact, user) = (Arc::clone(&member.compact), member.compact.resource());
         if compact.is_paused() || compact.meta().deletion_timestamp.is_some() || !compact.is_within_depth_limit() {
             return Task { compact, user, secrets: Ok([None, None]), requested: Ok([None, None]) };
@@ -141,6 +156,11 @@ impl Users {
             Ok([own, source])
         };
         let secrets: Result<[Option<Object>; 2], Error> = read.await;
+        let kind = user.spec.authentication_type();
+        if let (Ok(found), Some(UserAuthenticationType::Tls | UserAuthenticationType::ScramSha512)) = (&secrets, kind) {
+            let read = std::iter::once(own).chain(source).zip(found.iter().map(Option::as_ref));
+            self.poll.record((user.namespace().to_owned(), user.name().to_owned()), read, interval);
+        }
         let keys = secrets.as_ref().ok().and_then(|[own, _]| requested(&user, own.as_ref(), controller));
         let requested = match keys {
             Some(keys) => self.read_requested(user.namespace(), &keys).await,
@@ -196,6 +216,22 @@ impl Users {
         reconciled.inspect(|_| connection.answered()).map_err(|error| connection.failed(&error))
     }
 
+    /// Publishes one event on the Kafka for the users that its brokers have deleted. Their KafkaUsers may be long gone.
+    async fn announce_removals(&self, key: &Key, link: &Link, removed: &[String]) {
+        if removed.is_empty() {
+            return;
+        }
+        let kafka = owner::reference(Kind::Kafka, link.home(), tenancy::split(&key.1).1);
+        let Ok(Some(kafka)) = observe::any(&self.context.client, &kafka).await else { return };
+        let kafka = kafka.typed::<ottla_crds::Kafka>();
+        let note = format!(
+            "users without a KafkaUser have lost their permissions, quotas and passwords ({} in all): {}",
+            removed.len(),
+            removed.join(", ")
+        );
+        report::event(&self.context, (&kafka).into(), EventType::Normal, "UserDeleted", "Delete", note, None).await;
+    }
+
     /// Writes the verdict for a user; an unreadable user has none. Returns its name and the delay until it is due again.
     async fn conclude(
         &self,
@@ -248,7 +284,8 @@ impl Users {
             }
             return Err(error);
         }
-        if plan.secret.is_some() {
+        if let Some(action) = &plan.secret {
+            Box::pin(report::planned(&self.context, user.into(), plan.event.as_slice(), Some(action.target()))).await;
             // No watch reports a new password or certificate.
             self.context.dependents.wake(Kind::KafkaUser, user.namespace(), user.name());
         }

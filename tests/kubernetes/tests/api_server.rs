@@ -62,6 +62,11 @@ fn strict_validation_rejects_unknown_fields_and_values() {
             "nodeAfinity",
         ),
         ("Kafka", kafka(json!({"listeners": plain, "storage": {"type": "tape"}})), "spec.kafka.storage.type"),
+        (
+            "Kafka",
+            kafka(json!({"listeners": [{"name": "plain", "port": "abc", "type": "internal", "tls": false}]})),
+            "spec.kafka.listeners[0].port",
+        ),
         ("Kafka", kafka(json!({"replicas": 1})), "spec.kafka.listeners: Required value"),
         ("Kafka", kafka(json!({"listeners": plain, "replicas": "1"})), "spec.kafka.replicas"),
         ("Kafka", json!({"kafka": {"listeners": plain}, "kafkaExporter": {"template": {"pdo": {}}}}), "template.pdo"),
@@ -79,6 +84,20 @@ fn strict_validation_rejects_unknown_fields_and_values() {
         let error = server.try_run(&arguments, &document.to_string()).expect_err(complaint);
         assert!(error.contains(complaint), "{complaint} is not said: {error}");
     }
+}
+
+/// The operator refuses such a listener. Without the field, it would open the listener to everyone.
+#[test]
+fn a_misspelled_field_of_a_listener_reaches_the_operator() {
+    let server = api_server();
+    let namespace = server.namespace("misspelled");
+    let mut listener = json!({"name": "plain", "port": 9092, "type": "internal", "tls": false});
+    (listener["autentication"], listener["configuration"]) = (json!({"type": "tls"}), json!({"clas": "a"}));
+    let (metadata, spec) = (json!({"name": "c"}), json!({"kafka": {"listeners": [listener]}}));
+    let document = json!({"apiVersion": "kafka.strimzi.io/v1", "kind": "Kafka", "metadata": metadata, "spec": spec});
+    let apply = ["--namespace", &namespace, "apply", "--server-side", "--dry-run=server", "--output=json", "-f", "-"];
+    let stored = server.try_run(&apply, &document.to_string()).expect("it is accepted");
+    assert_eq!(serde_json::from_str::<Value>(&stored).expect("it is JSON")["spec"], spec);
 }
 
 #[test]
@@ -121,16 +140,23 @@ fn kubectl_shows_and_explains_clusters() {
     let namespace = server.namespace("shown");
     let file = checkout().join("deploy/examples/kafka-ephemeral.yaml");
     server.run(&["--namespace", &namespace, "apply", "-f", &file.to_string_lossy()]);
-    let status = json!({"status": {"phase": "Creating brokers", "readyBrokers": "2/3"}}).to_string();
+    let status = json!({"phase": "Creating brokers", "readyBrokers": "2/3", "offlinePartitions": 4711});
+    let status = json!({"status": status}).to_string();
     let patch = ["patch", "kafka/my-cluster", "--subresource=status", "--type=merge", "-p", &status];
     server.run(&[&["--namespace", &namespace][..], &patch].concat());
     let table = server.run(&["--namespace", &namespace, "get", "kafka"]);
     for word in ["PHASE", "BROKERS", "AGE", "Creating brokers", "2/3"] {
         assert!(table.contains(word), "{word} is missing:\n{table}");
     }
-    let explained = server.run(&["explain", "kafka.spec.kafka.listeners"]);
-    for line in ["name <string> -required-", "tls <boolean> -required-", "bootstrap <Object>"] {
-        assert!(explained.contains(line), "{line} is missing:\n{explained}");
+    let wide = server.run(&["--namespace", &namespace, "get", "kafka", "--output=wide"]);
+    assert!(wide.contains("OFFLINE") && wide.contains("4711") && !table.contains("4711"), "{wide}");
+    for (path, words) in [
+        ("listeners", "whether connections are encrypted"),
+        ("listeners", "plain <Object>"),
+        ("listeners.configuration", "the address that clients start with"),
+    ] {
+        let explained = server.run(&["explain", &format!("kafka.spec.kafka.{path}")]);
+        assert!(explained.contains(words), "{words} is missing:\n{explained}");
     }
 }
 

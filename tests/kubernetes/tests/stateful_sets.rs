@@ -86,8 +86,9 @@ impl Cluster<'_> {
                 let answer = match question {
                     Question::PrivateKey { .. } => Answer::PrivateKey(PrivateKey::sample().expect("random numbers")),
                     Question::Partitions(_) => Answer::Partitions(Ok(Vec::new())),
-                    Question::Members(_) => Answer::Members(Ok(members(self.retired.get()))),
+                    Question::Members(_) | Question::Quorum(_) => Answer::Members(Ok(members(self.retired.get()))),
                     Question::Assignments(_) => Answer::Assignments(Ok(Assignments::default())),
+                    Question::Health(_) => Answer::Health(ottla_plan::question::Health::Unknown),
                     Question::MayCreate(_) => Answer::MayCreate(true),
                     other => panic!("nobody can answer this: {other}"),
                 };

@@ -53,6 +53,7 @@ kafkatopic/my-topic:
     status: 'True'
     type: Ready
   observedGeneration: 1
+  partitions: 3
   topicId: …
   topicName: my-topic
 schema/my-topic-value:

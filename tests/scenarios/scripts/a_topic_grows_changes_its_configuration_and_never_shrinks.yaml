@@ -47,5 +47,6 @@ kafkatopic/my-topic:
     status: 'True'
     type: Stalled
   observedGeneration: 4
+  partitions: 5
   topicId: …
   topicName: my-topic

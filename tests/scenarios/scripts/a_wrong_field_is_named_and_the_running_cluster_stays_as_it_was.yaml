@@ -11,6 +11,11 @@ kafka/my-cluster:
     reason: InvalidResourceException
     status: 'True'
     type: Stalled
+  - lastTransitionTime: …
+    message: 'spec.kafka.config["log.retention.hours"] is refused by brokers: Invalid value forever for configuration log.retention.hours: Not a number of type INT (allowed: a whole number of 32 bits)'
+    reason: InvalidResourceException
+    status: 'False'
+    type: Ready
   kafkaMetadataVersion: '4.4'
   kafkaNodePools:
   - name: dual-role
@@ -38,6 +43,11 @@ kafkanodepool/dual-role:
     reason: InvalidResourceException
     status: 'True'
     type: Stalled
+  - lastTransitionTime: …
+    message: 'spec.kafka.config["log.retention.hours"] is refused by brokers: Invalid value forever for configuration log.retention.hours: Not a number of type INT (allowed: a whole number of 32 bits)'
+    reason: InvalidResourceException
+    status: 'False'
+    type: Ready
   labelSelector: strimzi.io/cluster=my-cluster,strimzi.io/kind=Kafka,strimzi.io/name=my-cluster-kafka,strimzi.io/pool-name=dual-role
   nodeIds:
   - 0
@@ -54,5 +64,6 @@ kafkatopic/my-topic:
     status: 'True'
     type: Ready
   observedGeneration: 1
+  partitions: 3
   topicId: …
   topicName: my-topic

@@ -42,5 +42,6 @@ kafkatopic/my-topic:
     status: 'True'
     type: Ready
   observedGeneration: 2
+  partitions: 3
   topicId: …
   topicName: my-topic

@@ -43,5 +43,6 @@ kafkatopic/my-topic:
     status: 'True'
     type: Ready
   observedGeneration: 3
+  partitions: 12
   topicId: …
   topicName: my-topic

@@ -33,5 +33,6 @@ kafkatopic/my-topic:
     status: 'True'
     type: Ready
   observedGeneration: 1
+  partitions: 3
   topicId: …
   topicName: my-topic

@@ -280,19 +280,22 @@ fn is_observed(resource: &Value) -> bool {
     resource["status"]["observedGeneration"] == resource["metadata"]["generation"]
 }
 
-/// Returns whether a condition holds for the latest generation, with `words` in its reason or message. For topics,
-/// `Ready=False` counts as `NotReady`.
+/// Returns whether a condition holds for the latest generation, with `words` in its reason or message. `Ready=False`
+/// counts as `NotReady` if the resource lacks that condition, as topics do.
 #[must_use]
 pub fn has(resource: &Value, kind: &str, words: &str) -> bool {
+    let conditions = || resource["status"]["conditions"].as_array().into_iter().flatten();
     let holds = |condition: &&Value| {
         let is_so = |kind: &str, status: &str| condition["type"] == kind && condition["status"] == status;
-        is_so(kind, "True") || (kind == "NotReady" && is_so("Ready", "False"))
+        is_so(kind, "True")
+            || (kind == "NotReady" && is_so("Ready", "False") && !conditions().any(|one| one["type"] == kind))
     };
     let tells = |condition: &Value| {
         let texts = [&condition["reason"], &condition["message"]];
         words.is_empty() || texts.iter().any(|text| text.as_str().is_some_and(|text| text.contains(words)))
     };
     let phase = &resource["status"]["phase"];
-    let mut conditions = resource["status"]["conditions"].as_array().into_iter().flatten().filter(holds);
-    is_observed(resource) && conditions.any(tells) && (kind != "Ready" || phase.is_null() || phase == "Ready")
+    is_observed(resource)
+        && conditions().filter(holds).any(tells)
+        && (kind != "Ready" || phase.is_null() || phase == "Ready")
 }

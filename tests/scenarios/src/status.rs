@@ -4,6 +4,9 @@ use serde_json::{Value, json};
 
 /// Part of the warning, only on local clusters, about fields that only Kubernetes honours.
 const OF_PROCESSES: &str = "without effect, because the nodes are processes";
+/// The figures of a Kafka, which depend on the time and on elections.
+const FIGURES: [&str; 5] =
+    ["offlinePartitions", "underReplicatedPartitions", "quorumLeader", "clusterCaExpiry", "clientsCaExpiry"];
 /// The placeholder for a hidden value.
 const ANY: &str = "…";
 
@@ -29,7 +32,7 @@ pub fn comparable(status: &Value) -> Value {
     }
     if let Some(fields) = status.as_object_mut() {
         // Local processes are those of the running `ottla`, and have no release of their own.
-        fields.retain(|name, value| !value.is_null() && name != "release");
+        fields.retain(|name, value| !value.is_null() && name != "release" && !FIGURES.contains(&name.as_str()));
     }
     status
 }

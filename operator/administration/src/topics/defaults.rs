@@ -46,7 +46,7 @@ impl<'a> Defaults<'a> {
 }
 
 /// Returns the configuration of a running broker.
-async fn read_broker(admin: &mut Admin) -> Result<BTreeMap<String, String>, ClientError> {
+pub(super) async fn read_broker(admin: &mut Admin) -> Result<BTreeMap<String, String>, ClientError> {
     let Some(broker) = admin.cluster().await?.brokers.into_iter().min() else { return Ok(BTreeMap::new()) };
     let config = admin.config(ResourceType::Broker, &broker.to_string()).await?;
     Ok(config.into_iter().filter_map(|(key, entry)| Some((key, entry.value?))).collect())

@@ -48,11 +48,16 @@ pub struct KnownUsers {
 pub type Refused = BTreeMap<String, ClientError>;
 
 impl KnownUsers {
+    /// Returns the users of a new cluster.
+    pub fn none() -> KnownUsers {
+        KnownUsers { rules: Some(BTreeMap::new()), passwords: Ok(BTreeSet::new()), quotas: Some(BTreeMap::new()) }
+    }
+
     /// Reads all users from the brokers.
     ///
     /// # Errors
     /// When the brokers do not respond.
-    pub(super) async fn read(admin: &mut Admin) -> Result<KnownUsers, ClientError> {
+    pub async fn read(admin: &mut Admin) -> Result<KnownUsers, ClientError> {
         let rules = match admin.acls(&ALL).await {
             Ok(found) => Some(found),
             Err(error) if is_unserved(&error, ErrorCode::SecurityDisabled) => None,

@@ -106,7 +106,7 @@ pub fn merge_mirror_status(planned: &Value, connectors: &Value, old: &Value, now
     let (warnings, state): (Vec<_>, Vec<_>) =
         reported.conditions.into_iter().flatten().partition(|one| one.kind() == "Warning");
     let mut merged = status.conditions().to_vec();
-    if let Some(ready) = merged.iter().position(|one| one.kind() == "Ready") {
+    if let Some(ready) = merged.iter().position(|one| one.kind() == "Ready" && one.is_true()) {
         merged.splice(ready..=ready, state);
     }
     merged.extend(warnings);

@@ -155,6 +155,7 @@ impl Bench {
 
 fn conditions(status: &Value) -> String {
     let all = status["conditions"].as_array().unwrap().iter().filter(|one| one["type"] != "Reconciling");
+    let all = all.filter(|one| one["status"] != "False");
     let line = |one: &Value| match one["type"].as_str().unwrap() {
         "Stalled" => "Stalled".to_owned(),
         _ => {

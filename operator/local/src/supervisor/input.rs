@@ -1,5 +1,8 @@
 //! Reads the manifests, and adopts them at the start and after each change.
 
+use ottla_model::names;
+use ottla_plan::kafka::pool_unserved;
+
 use super::{LocalError, Supervisor, refused, servers};
 use crate::manifests::{self, ManifestError, Manifests, Sources};
 use crate::{folder, now, topics, users};
@@ -66,6 +69,7 @@ impl Supervisor {
         self.schemas_due.clear();
         self.state.import(&manifests.objects)?;
         self.balancers.take(&mut manifests, &mut self.state)?;
+        self.report_unserved_pools(&mut manifests);
         topics::report_unserved(&mut manifests.topics, &manifests.kafkas, &mut self.state);
         self.topics.make_due();
         users::report_unserved(&mut manifests.users, &manifests.kafkas, &mut self.state);
@@ -75,6 +79,23 @@ impl Supervisor {
         (self.manifests, self.complaint) = (manifests, None);
         self.forget_removed_topics();
         Ok(())
+    }
+
+    /// Writes the statuses of the pools that no Kafka will plan for.
+    fn report_unserved_pools(&mut self, manifests: &mut Manifests) {
+        for pool in &mut manifests.pools {
+            let (home, cluster) = (pool.namespace(), pool.label(names::CLUSTER));
+            if !manifests.kafkas.iter().any(|kafka| kafka.namespace() == home && Some(kafka.name()) == cluster) {
+                let why = format!(
+                    "the label {} must name a Kafka in the namespace {home} of these files (got {:?}); add that Kafka, or \
+                     correct the label",
+                    names::CLUSTER,
+                    cluster.unwrap_or_default()
+                );
+                let status = pool_unserved(pool, &why, now());
+                self.state.report(pool, status);
+            }
+        }
     }
 
     /// Forgets KafkaTopics that are no longer in the manifests. Their topics stay: a line deleted by mistake must not

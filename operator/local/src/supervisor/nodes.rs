@@ -10,6 +10,7 @@ use ottla_crds::raw::Kafka;
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
 use ottla_plan::{Plan, WantedNode, hibernation};
+use serde_json::Value;
 
 use super::{LocalError, NodeKey, Supervisor, WORKERS, is_free};
 use crate::files;
@@ -137,7 +138,10 @@ impl Supervisor {
                 terminate(namespace, &mut self.processes, &home, &pod);
             }
             // As on Kubernetes, a Kafka that returns learns of its past only from the claims.
-            namespace.objects.remove_owned(ObjectKind::ConfigMap, Kind::Kafka, &[name.as_str()].into());
+            for kind in [ObjectKind::ConfigMap, ObjectKind::Service, ObjectKind::StatefulSet] {
+                namespace.objects.remove_owned(kind, Kind::Kafka, &[name.as_str()].into());
+            }
+            self.state.report(&mut Kafka::new(&home, &name, Value::Null), Value::Null);
         }
     }
 }

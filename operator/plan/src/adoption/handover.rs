@@ -117,7 +117,11 @@ impl<'a> Adoption<'a> {
             key: ObjectKind::PersistentVolumeClaim.named(name),
             patch: json!({"metadata": {
                 "labels": {names::MANAGED_BY: names::OPERATOR},
-                "annotations": {names::CLUSTER_ID: self.pass.kafka.status.cluster_id, nodes::FROM_STRIMZI: "true"},
+                "annotations": {
+                    names::CLUSTER_ID: self.pass.kafka.status.cluster_id,
+                    nodes::FROM_STRIMZI: "true",
+                    crate::rules::leftovers::LEFT: "true",
+                },
             }}),
             because: "a later node may use it".to_owned(),
         };
@@ -128,7 +132,7 @@ impl<'a> Adoption<'a> {
     fn run(&self) -> Plan {
         let mut plan = crate::kafka::plan_own(&Pass { kafka: &self.as_adopted(), ..self.pass });
         let status = CommonStatus::decode(&plan.status);
-        let is_ready = plan.is_settled() && status.condition("Ready").is_some();
+        let is_ready = plan.is_settled() && status.holds("Ready");
         let mut report = Report { leaves_status: self.has_paused(), ..Report::default() };
         let progress = if !is_ready {
             let why = status.conditions().first().and_then(Condition::message);

@@ -9,6 +9,8 @@ pub struct Authority {
     pub is_kept: bool,
     /// Whether its Secrets are deleted with the cluster.
     pub is_owned: bool,
+    /// Whether a copy of its Secrets may live as long as the cluster's claims.
+    pub is_retained: bool,
     /// The validity of its certificates and of those that it issues.
     pub term: Term,
     /// How it is renewed before it expires.

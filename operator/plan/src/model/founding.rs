@@ -7,6 +7,10 @@ pub struct Founding {
     pub is_allowed: bool,
     /// Whether the founder is the only controller and has no disk, so that each of its pods starts a new log.
     pub is_alone: bool,
+    /// Whether the other nodes of the founder's pool must stop, because they would read its permission too.
+    pub must_run_alone: bool,
+    /// Whether the founder's whole pool must stop before the founding, because an earlier Kafka has left it running.
+    pub must_stop: bool,
     /// The name of the pod that may start a log.
     pub founder: String,
     /// The uid of the claim on which the log was started or, without claims, the uids of the pods that have the log.

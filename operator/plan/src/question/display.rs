@@ -21,6 +21,7 @@ impl fmt::Display for Question {
             Question::Assignments(access) => write!(f, "which partitions are moving, as {access} sees it?"),
             Question::Members(access) => write!(f, "which brokers and voters exist, as {access} sees it?"),
             Question::Quorum(access) => write!(f, "which voters are caught up, as the controllers at {access} see it?"),
+            Question::Health(access) => write!(f, "how healthy is the cluster, as {access} sees it?"),
             Question::MetricsRules(_) => f.write_str("which metrics do the rules of metricsConfig match?"),
             Question::Directories(access) => write!(f, "which replicas are in the log directories of {access}?"),
             Question::DefaultQuotas(access) => write!(f, "which default quotas do the brokers at {access} have?"),

@@ -28,6 +28,11 @@ pub(crate) enum Change {
 }
 
 impl Change {
+    /// Returns whether the nodes of a version have the change.
+    pub(crate) fn is_in(self, version: &str) -> bool {
+        Some(self.since()) <= series(version)
+    }
+
     /// Returns the first series that has the change.
     fn since(self) -> Series {
         match self {
@@ -39,7 +44,7 @@ impl Change {
 impl Release {
     /// Returns whether the nodes of this release have a change.
     pub(crate) fn has(&self, change: Change) -> bool {
-        Some(change.since()) <= series(&self.version)
+        change.is_in(&self.version)
     }
 
     /// Returns whether only later brokers act on a key.

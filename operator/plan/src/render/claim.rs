@@ -14,7 +14,7 @@ use ottla_model::names::{self, Keys};
 use ottla_model::{Object, ObjectKind};
 
 use crate::model::{Cluster, Node, Pool, Restore, Spec, Volume, VolumeSource};
-use crate::rules::{backup, detached, founding, reconfigure, resizing};
+use crate::rules::{backup, detached, founding, leftovers, reconfigure, resizing};
 use crate::world::World;
 
 /// Renders the claim templates of a pool.
@@ -63,8 +63,8 @@ pub(super) fn existing(cluster: &Cluster, pool: &Pool, restore: Restore, world: 
             if !keys_set.is_empty() {
                 annotations.insert(names::SET_AT_RUN_TIME.to_owned(), serde_json::json!(keys_set).to_string());
             }
-            if present.annotation(names::EMPTIED).is_some() {
-                annotations.insert(names::EMPTIED.to_owned(), "false".to_owned());
+            for key in [names::EMPTIED, leftovers::LEFT].into_iter().filter(|key| present.annotation(key).is_some()) {
+                annotations.insert(key.to_owned(), "false".to_owned());
             }
             // The gap may have closed, and apply cannot remove what a recovery has written.
             if detached::has_gap(&pool.nodes) || present.annotation(detached::POOL_ORDINALS).is_some() {

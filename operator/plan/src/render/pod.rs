@@ -12,6 +12,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use ottla_model::view::Pod;
 use ottla_model::{fingerprint, names};
+use ottla_vocabulary::Uuid;
 use serde_json::Value;
 
 use super::{host, key_password, properties, rack};
@@ -23,6 +24,9 @@ use crate::release;
 use crate::rules::relabel;
 use crate::settings::Settings;
 use crate::surroundings;
+
+/// The option of the init container that precedes the cluster id.
+const CLUSTER_ID_OPTION: &str = "--cluster-id";
 
 /// The time that a node has to stop: ten seconds to hand over its partitions, and the rest to write its dirty pages to a
 /// slow disk. A kill would make it register as one that may have lost records. A pod whose disk hangs takes all of it.
@@ -182,7 +186,7 @@ fn init_container(cluster: &Cluster, pool: &Pool, settings: &Settings) -> Contai
         "format".to_owned(),
         "--config".to_owned(),
         config_file(pool),
-        "--cluster-id".to_owned(),
+        CLUSTER_ID_OPTION.to_owned(),
         cluster.cluster_id.to_string(),
         format!("$({QUORUM})"),
         "--ignore-formatted".to_owned(),
@@ -278,4 +282,11 @@ fn probe(path: &str, laid: &Probe) -> Probe {
 /// Returns the fingerprint of the settings that a pool's nodes read only at startup.
 pub(crate) fn configuration_hash(cluster: &Cluster, pool: &Pool) -> String {
     fingerprint::of_text(&properties::of_any_node(cluster, pool))
+}
+
+/// Returns the cluster id with which a pod formats its volumes.
+pub(crate) fn cluster_id_of(pod: Pod<'_>) -> Option<Uuid> {
+    let containers = pod.body()["spec"]["initContainers"].as_array()?;
+    let arguments = containers.iter().find(|one| one["name"] == names::INIT_CONTAINER)?["args"].as_array()?;
+    arguments.iter().skip_while(|argument| *argument != CLUSTER_ID_OPTION).nth(1)?.as_str()?.parse().ok()
 }

@@ -1,9 +1,10 @@
 //! Renders a node's `server.properties` from the user's configuration and the operator's own settings. The same text
 //! with placeholders for the node's id and pod is fingerprinted to decide whether a pool needs a restart.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
+use ottla_config::Properties;
 use ottla_config::broker::shared_quotas;
 use ottla_config::ottla::{RESERVED_PRINCIPALS, UNBOUND_NODES};
 use ottla_config::providers::Providers;
@@ -72,17 +73,29 @@ pub(super) fn of_any_node(cluster: &Cluster, pool: &Pool) -> String {
     // evicted.
     let providers = Providers::read(&cluster.config.iter().collect()).unwrap_or_default();
     let has_placeholder = |key: &str| cluster.config.get(key).is_some_and(|value| providers.is_used_in(value));
-    let has_quotas = cluster.config.contains_key(shared_quotas::ENABLE);
-    let is_read = |key: &str| {
-        !reconfigure::is_without_restart(key)
-            || OWN_STARTUP_KEYS.contains(&key)
-            // Only controllers apply these rules.
-            || (pool.is_controller && key.starts_with(ottla_config::topic_policy::PREFIX))
-            || (has_quotas && shared_quotas::is_known(key))
-    };
+    let is_read = |key: &str| is_read_at_startup(cluster, pool, key);
     let unread = users.filter(|key| (!is_read(key) || cluster.release.wanted.ignores(key)) && !has_placeholder(key));
     unread.for_each(|key| drop(entries.remove(&key)));
     write_properties(&entries)
+}
+
+/// Returns the keys that need a restart, and in which a node's `old` file differs from its wanted one.
+pub(super) fn changed_keys(cluster: &Cluster, pool: &Pool, node: &Node, old: &str) -> Option<BTreeSet<String>> {
+    let parse = |text: &str| Properties::parse(text).ok();
+    let (old, new) = (parse(old)?, parse(&of_node(cluster, pool, node))?);
+    let fingerprinted = parse(&of_any_node(cluster, pool))?;
+    let changed = fingerprinted.iter().map(|(key, _)| key).filter(|key| old.get(key) != new.get(key));
+    let removed = old.iter().map(|(key, _)| key).filter(|key| !new.contains(key) && ![BOOTSTRAP, VOTERS].contains(key));
+    Some(changed.chain(removed.filter(|key| is_read_at_startup(cluster, pool, key))).map(str::to_owned).collect())
+}
+
+/// Returns whether a pool's nodes read a user's setting only at startup.
+fn is_read_at_startup(cluster: &Cluster, pool: &Pool, key: &str) -> bool {
+    !reconfigure::is_without_restart(key)
+        || OWN_STARTUP_KEYS.contains(&key)
+        // Only controllers apply these rules.
+        || (pool.is_controller && key.starts_with(ottla_config::topic_policy::PREFIX))
+        || (cluster.config.contains_key(shared_quotas::ENABLE) && shared_quotas::is_known(key))
 }
 
 fn entries(cluster: &Cluster, pool: &Pool, id: &str, pod: &str) -> BTreeMap<String, String> {
@@ -291,7 +304,7 @@ mod tests {
         );
         let text = write_properties(&entries);
         assert!(text.is_ascii());
-        let read = ottla_config::Properties::parse(&text).unwrap();
+        let read = Properties::parse(&text).unwrap();
         let read: BTreeMap<String, String> =
             read.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
         assert_eq!(read, entries);

@@ -18,6 +18,11 @@ pub(crate) fn authority(cluster: &Spec, role: Role, secret: Secret) -> Object {
     render(cluster, secret, &labels, template, cluster.authority(role).is_owned)
 }
 
+/// Renders the copy of the CAs, without owners.
+pub(crate) fn retained_authorities(cluster: &Spec, secret: Secret) -> Object {
+    render(cluster, secret, &of_operator("certificate-authority"), Metadata::default(), false)
+}
+
 /// Renders one of a pool's Secrets.
 pub(crate) fn pool_certificates(cluster: &Spec, pool: &Pool, secret: Secret) -> Object {
     render(cluster, secret, &names::keys([(names::POOL_NAME, &pool.name)]), Metadata::default(), true)

@@ -19,7 +19,7 @@ use crate::settings::Settings;
 use crate::world::World;
 
 /// Renders the StatefulSet of a pool. Also returns the origin of its pod template.
-pub(super) fn render(
+pub(crate) fn render(
     cluster: &Cluster,
     pool: &Pool,
     carried: &Keys,
@@ -66,7 +66,7 @@ pub(super) fn render(
     };
     let mut object = Object::new(ObjectKind::StatefulSet, &set);
     let fingerprint = pod::fingerprint(cluster, pool, &object.body["spec"]["template"], settings);
-    let origin = origin::decide(cluster, pool, &fingerprint, world, settings, now);
+    let origin = origin::decide(cluster, &made, &object.body["spec"]["template"], &fingerprint, world, settings, now);
     let of_pods = &mut object.body["spec"]["template"]["metadata"]["annotations"];
     of_pods[names::REVISION] = Value::String(origin.revision.clone());
     carried.iter().for_each(|(key, value)| of_pods[key] = value.as_str().into());

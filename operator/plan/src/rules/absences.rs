@@ -1,21 +1,18 @@
 //! Nodes that stay down although their volumes exist. `lost_disks` handles those whose volumes are gone.
 //!
 //! A broker that has no replicas left holds up nothing. The other cases need a person, because the operator cannot tell
-//! whether a silent machine is dead, or whether a volume is worthless. It warns and names the remedy.
+//! whether a volume is worthless. It warns and names the remedy. The [status](crate::status) reports lost machines.
 
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::names;
 use ottla_model::view::Pod;
-use ottla_vocabulary::{NodeId, Timestamp};
+use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
 use crate::model::{Node, Nodes, Spec};
 use crate::rules::{Pass, Steps, roll};
 use crate::upkeep::{self, Broker, EMPTIED_KEY, Upkeep, WARNINGS_KEY};
 use crate::world::World;
-
-/// The time by which a pod may outlast its termination grace period. A kubelet that runs removes it within seconds.
-const STOPPING_MS_MAX: i64 = 300_000;
 
 /// Lists the brokers for healing, marks those that are overdue or emptied, and warns of the nodes that need a person.
 ///
@@ -43,13 +40,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, nodes: &Nodes, findings: &mut
         }
         let remedy =
             format!("Repair it, or give it new disks with the annotation {}=true", names::DELETE_POD_AND_CLAIMS);
-        if let Some(machine) = pod.and_then(|pod| machine_that_keeps(pod, now)) {
-            warnings.push(format!(
-                "pod {name} does not stop, so node {machine} is most likely unreachable. The pod is not forced out, because \
-                 it may still write to its volumes. If that machine is off, delete the Node, or taint it with \
-                 node.kubernetes.io/out-of-service"
-            ));
-        } else if is_emptied {
+        if is_emptied {
             warnings.push(format!("pod {name} is down, and its broker has no replicas. {remedy}"));
         } else if is_overdue && pool.is_controller && has_quorum {
             warnings.push(format!("pod {name} has long been down, and the quorum misses its controller. {remedy}"));
@@ -86,10 +77,4 @@ fn list_brokers(spec: &Spec, nodes: &Nodes, world: &World, findings: &mut Findin
         shares_disk: spec.platform.machine().is_some(),
         ..spec.draft.upkeep.clone()
     }
-}
-
-/// Returns the machine of a pod that should long have stopped.
-fn machine_that_keeps(pod: Pod<'_>, now: Timestamp) -> Option<&str> {
-    let deadline = pod.grace_ends_at()?;
-    pod.machine().filter(|_| deadline.0 + STOPPING_MS_MAX <= now.0)
 }

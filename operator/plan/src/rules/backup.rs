@@ -173,7 +173,7 @@ impl Jobs<'_> {
             State::Pending(message) => (false, "Restoring", message.as_str()),
             State::Stuck(message) | State::Failed(message) => (true, "RestoreFailed", message.as_str()),
         };
-        if self.status.condition("Ready").is_some() {
+        if self.status.holds("Ready") {
             let others = self.status.conditions().iter().filter(|one| one.kind() != "Ready").cloned();
             let conditions = condition::unready(is_stalled, reason, message).into_iter().chain(others).collect();
             self.status.conditions = Some(conditions);

@@ -6,6 +6,9 @@
 //! its certificate, then the certificates it issued. The operator can therefore stop after any write. New keys are
 //! requested through [`crate::question`], and only when one is due.
 //!
+//! `managed` reads and renews a CA. `clients` gives clients time to trust its new key, `retained` keeps a copy of it, and
+//! `loss` waits for a lost one to be restored.
+//!
 //! `issue` creates node certificates, or requests them through `cert_manager`. `own` copies user-provided certificates.
 //! `algorithm` chooses between RSA and ECDSA. `loaded` asks nodes which certificates they have loaded, which ends each
 //! step of a renewal. `isolation` encrypts each node's key for its pod. `cluster_ca` lends the CA to the plans of other
@@ -13,12 +16,16 @@
 
 mod algorithm;
 pub(crate) mod cert_manager;
+mod clients;
 pub(crate) mod cluster_ca;
 mod copied;
 mod isolation;
 mod issue;
 pub(crate) mod loaded;
+pub(crate) mod loss;
+mod managed;
 mod own;
+mod retained;
 
 use std::collections::BTreeMap;
 
@@ -28,15 +35,12 @@ use ottla_model::names::{self, Keys};
 use ottla_model::time::text_of;
 use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, window};
-use ottla_pki::{
-    Authority, Carried, Cause, Certificate, FORCE_RENEW, FORCE_REPLACE, KeySize, Renewal, RenewalSettings, Role, Secret,
-};
+use ottla_pki::{Authority, Carried, RenewalSettings, Role, Secret};
 use ottla_vocabulary::Timestamp;
 
 use crate::model::{Authentication, Listeners, Nodes, Spec};
-use crate::plan::{Action, Wait};
+use crate::plan::{Action, Event, Wait};
 use crate::question::Inquiry;
-use crate::render;
 use crate::rules::{Pass, Steps, addresses, console};
 use crate::world::World;
 
@@ -53,8 +57,10 @@ pub(crate) struct Certificates {
     pub(crate) carried: Keys,
     /// A description of each certificate that is issued, with the reason.
     pub(crate) issued: Vec<String>,
-    /// When the next certificate is due.
-    due_at: Option<Timestamp>,
+    /// The events for the changes of the CAs.
+    pub(crate) events: Vec<Event>,
+    /// When certificates are due, and when waits end.
+    due: Vec<Timestamp>,
 }
 
 /// The result of reading a CA.
@@ -63,8 +69,17 @@ enum CaState {
     Nothing,
     /// One of its Secrets cannot be read, for this reason.
     Broken(String),
+    /// Its key is gone, and the operator waits for an answer to this message.
+    Lost(String),
     /// The CA as stored, with any due renewal applied.
     Whole(Box<Authority>),
+}
+
+impl CaState {
+    /// Returns the reason of the condition that says why the CA cannot sign.
+    fn reason(&self) -> Reason {
+        if matches!(self, CaState::Lost(_)) { Reason::CaLost } else { Reason::CertificateAuthority }
+    }
 }
 
 /// Plans all certificates of a cluster, and closes the listeners that need an unavailable one. `record` is the one that
@@ -87,7 +102,7 @@ pub(crate) fn decide(
                 cert_manager::check(spec, role, manager, findings);
                 cert_manager::copy_authority(spec, role, manager, carried, inquiry, now, &mut certificates)
             }
-            None => keep(pass, spec, nodes, role, carried, findings, &mut certificates),
+            None => managed::decide(pass, spec, nodes, role, carried, findings, &mut certificates),
         };
         if let CaState::Whole(authority) = &known {
             warn_of_trust_expiry(spec, role, authority, &pods, now, findings);
@@ -96,7 +111,7 @@ pub(crate) fn decide(
     });
     let fault = match &clients_ca {
         CaState::Nothing => None,
-        CaState::Broken(fault) => Some(fault.clone()),
+        CaState::Broken(fault) | CaState::Lost(fault) => Some(fault.clone()),
         CaState::Whole(_) if spec.clients_ca.cert_manager.is_some() => None,
         CaState::Whole(authority) => authority.signer(now).err().map(|fault| fault.to_string()),
     };
@@ -109,7 +124,7 @@ pub(crate) fn decide(
     if let Some(fault) = fault {
         let complaint = complaint(spec, Role::Clients, &fault);
         close_without_authority(spec, nodes, &mut listeners, &clients_ca, &complaint, inquiry, findings);
-        findings.warn(&Subject::Kafka, Reason::CertificateAuthority, complaint);
+        findings.warn(&Subject::Kafka, clients_ca.reason(), complaint);
     }
     read_named_secrets(spec, nodes, &mut listeners, inquiry, now, findings, &mut certificates);
     let token_key = console::find_token_key(spec, nodes, inquiry);
@@ -120,8 +135,9 @@ pub(crate) fn decide(
         listeners.password_ids.extend(id.map(|id| (pool.name.clone(), id)));
     }
     algorithm::check_cipher_suites(spec, &listeners, findings);
-    let again_at = certificates.due_at.filter(|due| now < *due);
-    let steps = Steps { waits: std::mem::take(&mut certificates.waits), again_at, ..Steps::default() };
+    let actions = Vec::from_iter(retained::decide(pass, spec, nodes, &mut certificates));
+    let again_at = certificates.due.iter().copied().filter(|due| now < *due).min();
+    let steps = Steps { actions, waits: std::mem::take(&mut certificates.waits), again_at, ..Steps::default() };
     (listeners, certificates, steps)
 }
 
@@ -204,6 +220,9 @@ fn warn_of_trust_expiry(
     let Some(at) = authority.trust_ends_at(spec.authority(role).term, now) else { return };
     let behind = pods.iter().filter(|(_, carried)| !authority.is_trusted_by(carried)).map(|(name, _)| *name);
     let behind = behind.collect::<Vec<_>>().join(", ");
+    if behind.is_empty() {
+        return;
+    }
     let message = format!(
         "{}: the CA has a new key that these pods have not taken up yet: {behind}; if that is still so when the previous \
          certificate expires at {}, connections will be refused; see their logs, or delete these pods one by one",
@@ -211,99 +230,6 @@ fn warn_of_trust_expiry(
         text_of(at)
     );
     findings.warn(&Subject::Kafka, Reason::CertificateAuthority, message);
-}
-
-/// Reads a CA. If the operator manages it, also renews it when due and plans its Secrets.
-fn keep(
-    pass: &Pass<'_>,
-    spec: &Spec,
-    nodes: &Nodes,
-    role: Role,
-    pods: Vec<Carried>,
-    findings: &mut Findings,
-    certificates: &mut Certificates,
-) -> CaState {
-    let Pass { inquiry, now, .. } = *pass;
-    let (wanted, names) = (spec.authority(role), names::authority(&spec.name, role));
-    let plan = |secrets: [Secret; 2], certificates: &mut Certificates| {
-        if wanted.is_kept {
-            certificates.secrets.extend(secrets.map(|secret| render::authority(spec, role, secret)));
-        }
-    };
-    let [Some(key), Some(certificate)] = names.each_ref().map(|name| stored(inquiry, name)) else {
-        plan(names.map(Secret::named), certificates);
-        return CaState::Nothing;
-    };
-    let (key, certificate) = match (key, certificate) {
-        (Ok(key), Ok(certificate)) => (key, certificate),
-        (Err(why), _) | (_, Err(why)) => return CaState::Broken(why),
-    };
-    let authority = match Authority::read(role, &certificate, &key, pods) {
-        Ok(authority) => authority,
-        Err(fault) => return CaState::Broken(fault.to_string()),
-    };
-    if !wanted.is_kept {
-        return CaState::Whole(Box::new(authority));
-    }
-    let Some(authority) = recover(authority, role, spec, nodes, inquiry) else {
-        plan(names.map(Secret::named), certificates);
-        return CaState::Nothing;
-    };
-    let renewal = authority.decide_renewal(&renewal_settings(spec, role, now), now);
-    let needs_key = matches!(renewal, Renewal::Create | Renewal::ReplaceKey(_));
-    let new_key =
-        if needs_key { inquiry.private_key(&names[0], algorithm::size(spec, KeySize::Authority)) } else { None };
-    if needs_key && new_key.is_none() {
-        plan(names.map(Secret::named), certificates);
-        return CaState::Nothing;
-    }
-    match &renewal {
-        Renewal::Unneeded => {}
-        // Warn early, while the user can still open a maintenance window.
-        Renewal::Postponed(Cause::Expires(_), _) => {
-            findings.warn(&Subject::Kafka, Reason::CertificateAuthority, format!("Secret {}: {renewal}", names[1]));
-        }
-        Renewal::Postponed(..) => {}
-        _ => certificates.issued.push(format!("Secret {}: {renewal}", names[1])),
-    }
-    let new_key = || Ok(new_key.expect("it was asked for when a renewal needs it"));
-    let authority = match authority.execute(&renewal, wanted.term, now, new_key) {
-        Ok(authority) => authority.without_outdated(now),
-        Err(error) => {
-            findings.refuse_as(&Subject::Kafka, Reason::CertificateAuthority, format!("Secret {}: {error}", names[1]));
-            return CaState::Nothing;
-        }
-    };
-    let mut secrets = [
-        without_request(authority.key_secret(), &key, FORCE_REPLACE),
-        without_request(authority.certificate_secret(), &certificate, FORCE_RENEW),
-    ];
-    secrets[1].data.extend(authority.pkcs12_entries(&certificate));
-    plan(secrets, certificates);
-    let expires = authority.trusted().next().map(|certificate| certificate.expires);
-    certificates.is_due_at(expires.map(|expires| wanted.term.renewal_of(expires)));
-    CaState::Whole(Box::new(authority))
-}
-
-/// Recovers lost CA certificates from the Secrets of the nodes, which still trust them. A new cluster CA without them
-/// would disconnect the nodes from each other. Returns `None` until those Secrets have been read.
-fn recover(authority: Authority, role: Role, spec: &Spec, nodes: &Nodes, inquiry: &Inquiry<'_>) -> Option<Authority> {
-    if authority.trusted().next().is_some() {
-        return Some(authority);
-    }
-    let entry = if role == Role::Cluster { names::TRUSTSTORE } else { names::CLIENTS_TRUSTSTORE };
-    let mut trusted: Vec<Certificate> = Vec::new();
-    for pool in &nodes.pools {
-        let secret = stored(inquiry, &names::pool_certificates(&spec.name, &pool.name))?;
-        let text = secret.ok().and_then(|mut secret| secret.data.remove(entry));
-        let certificates = text.and_then(|text| Certificate::read_all(&text).ok()).unwrap_or_default();
-        for certificate in certificates {
-            if !trusted.contains(&certificate) {
-                trusted.push(certificate);
-            }
-        }
-    }
-    Some(authority.recovering(trusted))
 }
 
 /// Clears a request annotation in the write that fulfils it; otherwise a crash between two writes would fulfil it
@@ -327,7 +253,7 @@ fn remembered(spec: &Spec, nodes: &Nodes, role: Role, world: &World) -> Keys {
 
 impl Certificates {
     fn is_due_at(&mut self, time: Option<Timestamp>) {
-        self.due_at = self.due_at.into_iter().chain(time).min();
+        self.due.extend(time);
     }
 }
 

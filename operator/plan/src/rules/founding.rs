@@ -12,6 +12,8 @@
 //! the permission while it is alone. When its pool is deleted, the permission is withdrawn before the replacement nodes
 //! start.
 
+pub(crate) mod isolation;
+
 use std::collections::BTreeSet;
 
 use ottla_crds::raw::Kafka;
@@ -21,7 +23,7 @@ use ottla_model::{ObjectKind, names};
 use serde_json::Value;
 
 use crate::adoption;
-use crate::model::{Founding, Node, Nodes, Pool, VolumeSource};
+use crate::model::{Founding, Node, Nodes, Pool, Volume, VolumeSource};
 use crate::plan::{Action, Wait};
 use crate::render;
 use crate::rules::{Pass, Steps};
@@ -72,10 +74,9 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let config = world.pool_config(kafka.name(), &pool.name);
     let config = config.filter(|config| config.has_our_labels(kafka.name()));
     let recorded = config.and_then(|config| record(kafka, config, &present)).or_else(|| inherited.clone());
-    // The ConfigMap with the record was lost, and the claims hold data.
-    let is_old = config.is_none() && staying.iter().any(|claim| claim.annotation(names::FOUNDED) != Some("false"));
-    let is_forced = kafka.annotation(names::FOUND_ANEW) == Some("true");
     let disk = metadata_claim(pool, node).and_then(|name| find(name).0);
+    let is_old = recorded.is_none() && has_old_log(kafka.name(), &founder, &staying, config.is_some(), world);
+    let is_forced = kafka.annotation(names::FOUND_ANEW) == Some("true");
     let pod = world.pod(&founder);
     let has_founded = pod.is_some_and(has_formatted) && !disk.is_some_and(|it| it.is_terminating());
     let founded_on = match &recorded {
@@ -83,12 +84,15 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
         Some(_) if (1 < controllers.len() || inherited.is_some()) && pod.is_some_and(Pod::is_ready) => {
             disk.filter(|disk| !disk.is_terminating()).map(|disk| disk.uid().to_owned()).or(recorded.clone())
         }
-        Some(recorded) if !(is_forced && has_founded) => Some(recorded.clone()),
+        // In a larger pool, the founder may have formatted its disk before it got the permission.
+        Some(recorded) if !(is_forced && has_founded && pool.nodes.len() == 1) => Some(recorded.clone()),
         _ => (has_founded || is_old).then(|| staying.first().map_or(NO_CLAIM, |claim| claim.uid()).to_owned()),
     };
-    if is_forced {
-        warn_of_forced_founding(findings);
-    }
+    let has_log = disk.is_some_and(|disk| !disk.is_terminating() && founded_on.as_deref() == Some(disk.uid()));
+    let (may_force, must_run_alone) = match is_forced {
+        true => force(kafka.name(), pool, has_log, world, findings),
+        false => (false, false),
+    };
     if let (Some(founded_on), [(Some(claim), name)], false) = (&founded_on, claims.as_slice(), is_forced)
         && controllers.len() == 1
         && inherited.is_none()
@@ -99,9 +103,36 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     // The first start writes the voter into the log.
     let has_static_voter =
         controllers.len() == 1 && !is_forced && disk.is_some_and(is_of_strimzi) && !pod.is_some_and(Pod::is_ready);
+    let must_stop = founded_on.is_none() && !isolation::is_alone(kafka.name(), pool, world);
     start_others(kafka.name(), pools, &founder, recorded.is_some() || is_old, world);
-    let is_allowed = founded_on.is_none() || is_forced;
-    Founding { is_allowed, founder, founded_on, has_static_voter, ..of_adoption(kafka) }
+    let is_allowed = (founded_on.is_none() && !must_stop) || may_force;
+    Founding { is_allowed, must_run_alone, must_stop, founder, founded_on, has_static_voter, ..of_adoption(kafka) }
+}
+
+/// Warns of [`names::FOUND_ANEW`]. Returns whether it takes effect now, and whether the other nodes of the founder's pool
+/// must stop for that. It has no effect beside a working quorum, which an empty controller joins instead. A forgotten
+/// annotation stops no node while the founder still `has_log`, because the quorum could then never return.
+fn force(cluster: &str, pool: &Pool, has_log: bool, world: &World, findings: &mut Findings) -> (bool, bool) {
+    let mut ready = world.pods_of(cluster).filter(|(_, pod)| pod.is_controller() && pod.is_ready());
+    let (may_force, must_run_alone) = match pool.nodes.as_slice() {
+        [only] => (ready.all(|(name, _)| name == only.pod), false),
+        _ if has_log || ready.next().is_some() => (false, false),
+        _ => (isolation::is_alone(cluster, pool, world), true),
+    };
+    let advice = match (must_run_alone, may_force) {
+        (false, _) => "remove it as soon as the cluster was founded anew".to_owned(),
+        (true, false) => format!("the pool {} is stopping all nodes but its first, which alone may do so", pool.name),
+        (true, true) => format!(
+            "delete the claims of the pool {} and its only pod now, and remove the annotation when that pod is ready",
+            pool.name
+        ),
+    };
+    let message = format!(
+        "the annotation {} lets the controller begin with an empty cluster whenever its disk is lost: {advice}",
+        names::FOUND_ANEW
+    );
+    findings.warn(&Subject::Kafka, Reason::KafkaStorage, message);
+    (may_force, must_run_alone)
 }
 
 /// Returns the voters that an adoption has recorded.
@@ -159,13 +190,24 @@ fn find_founder<'a>(
     let has_record =
         |(pool, _): &&(&Pool, &Node)| config(pool).is_some_and(|config| config.annotation(names::FOUNDED_ON).is_some());
     let is_configured = |(pool, _): &&(&Pool, &Node)| config(pool).is_some();
-    let found = controllers.iter().find(has_record).or_else(|| controllers.iter().find(is_configured));
-    found.or(controllers.first()).copied()
+    let is_permitted = |(pool, _): &&(&Pool, &Node)| config(pool).is_some_and(permits_founding);
+    // A founder may have formatted its disk before that was recorded.
+    let has_claim = |(pool, _): &&(&Pool, &Node)| {
+        pool.nodes.iter().filter_map(|node| metadata_claim(pool, node)).any(|name| world.claim(&name).is_some())
+    };
+    let rank = |one: &&(&Pool, &Node)| (!has_record(one), !is_permitted(one), !has_claim(one), !is_configured(one));
+    let firsts = controllers.iter().filter(|(pool, node)| pool.nodes.first() == Some(*node));
+    firsts.min_by_key(rank).copied()
 }
 
 /// Returns whether a pool has a claim.
 pub(crate) fn has_disk(pool: &Pool) -> bool {
-    pool.storage.volumes.iter().any(|volume| matches!(volume.source, VolumeSource::Claim { .. }))
+    pool.storage.volumes.iter().any(is_claim)
+}
+
+/// Returns whether a volume outlives its pod.
+pub(crate) fn is_claim(volume: &Volume) -> bool {
+    matches!(volume.source, VolumeSource::Claim { .. })
 }
 
 /// Does the work of [`decide`] for several ephemeral controllers.
@@ -211,8 +253,14 @@ fn decide_without_disks(
         );
         findings.warn(&Subject::Kafka, Reason::KafkaStorage, message);
     }
+    // On one machine, ephemeral volumes outlive restarts, so no node formats its own again.
+    let must_run_alone = holders.is_empty() && world.platform.machine().is_none();
+    let mut of_founder = pools.iter().filter(|pool| pool.nodes.iter().any(|node| node.pod == founder));
+    // The old record stays until the other pods of the founder's pool have stopped.
+    let is_early =
+        must_run_alone && recorded.is_some() && !of_founder.all(|pool| isolation::is_alone(kafka.name(), pool, world));
     let outdated = match recorded {
-        _ if !holders.is_empty() => None,
+        _ if !holders.is_empty() || is_early => None,
         // The current founder pod has formatted its disk to join an existing quorum.
         Some(_) => present.map(|pod| pod.uid().to_owned()),
         None => outdated.map(str::to_owned),
@@ -223,9 +271,12 @@ fn decide_without_disks(
             "two controllers without claims lose the cluster when one of them restarts: use one, three or more";
         findings.warn(&Subject::Kafka, Reason::KafkaStorage, message.to_owned());
     }
-    let founded_on = (!holders.is_empty()).then(|| format!("{PODS}{}", Vec::from_iter(holders).join(",")));
+    let founded_on = match is_early {
+        true => recorded.map(str::to_owned),
+        false => (!holders.is_empty()).then(|| format!("{PODS}{}", Vec::from_iter(holders).join(","))),
+    };
     let is_allowed = founded_on.is_none();
-    Founding { is_allowed, founder: founder.to_owned(), founded_on, outdated, ..Founding::default() }
+    Founding { is_allowed, must_run_alone, founder: founder.to_owned(), founded_on, outdated, ..Founding::default() }
 }
 
 /// Returns whether the record of an ephemeral cluster lists this pod.
@@ -245,6 +296,21 @@ pub(crate) fn mark(founding: &Founding) -> &'static str {
         Some(_) => "true",
         None => "false",
     }
+}
+
+/// Returns whether the controllers' `claims` hold a metadata log, although no ConfigMap records a founding.
+fn has_old_log(cluster: &str, founder: &str, claims: &[Claim<'_>], is_configured: bool, world: &World) -> bool {
+    let mut all = world.claims().filter(|(_, claim)| claim.label(names::CLUSTER) == Some(cluster));
+    let is_founder_alone = all.all(|(name, _)| names::is_claim_of(name, founder));
+    claims.iter().any(|claim| match claim.annotation(names::FOUNDED) {
+        Some("true") => true,
+        Some("false") => false,
+        // The Kafka was deleted before any plan saw this claim, so it may be empty. If it is not, the permission is unused.
+        None if is_founder_alone && claim.has_our_labels(cluster) && claim.annotation(names::NODE_ID).is_none() => {
+            false
+        }
+        _ => !is_configured,
+    })
 }
 
 fn is_of_strimzi(claim: Claim<'_>) -> bool {
@@ -303,15 +369,6 @@ fn controllers_of<'a>(config: ConfigMap<'_>, world: &'a World) -> Vec<(&'a str, 
     pods.filter(|(_, pod)| pod.is_controller()).collect()
 }
 
-fn warn_of_forced_founding(findings: &mut Findings) {
-    let message = format!(
-        "the annotation {} lets the controller begin with an empty cluster whenever its disk is lost: remove it as soon as the \
-         cluster was founded anew",
-        names::FOUND_ANEW
-    );
-    findings.warn(&Subject::Kafka, Reason::KafkaStorage, message);
-}
-
 fn warn_of_lost_metadata(claim: &str, founder: &str, findings: &mut Findings) {
     let message = format!(
         "the claim {claim} is not the one on which the cluster was founded, and the cluster's metadata went with that one: the \
@@ -364,9 +421,9 @@ pub(crate) fn running(cluster: &str, pool: &Pool, world: &World) -> usize {
 }
 
 /// Returns the claim that holds a controller's metadata log, or `None` if the log is ephemeral.
-fn metadata_claim(pool: &Pool, node: &Node) -> Option<String> {
+pub(crate) fn metadata_claim(pool: &Pool, node: &Node) -> Option<String> {
     let volume = &pool.storage.volumes[pool.storage.metadata];
-    matches!(volume.source, VolumeSource::Claim { .. }).then(|| names::claim(&names::volume(volume.id), &node.pod))
+    is_claim(volume).then(|| names::claim(&names::volume(volume.id), &node.pod))
 }
 
 /// Returns whether the init container has finished formatting.

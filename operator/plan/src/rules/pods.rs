@@ -41,7 +41,9 @@ pub(crate) fn decide(
     let is_outdated =
         pass.world.pod(&founding.founder).is_some_and(|pod| Some(pod.uid()) == founding.outdated.as_deref());
     let outdated = is_outdated.then(|| founding.founder.clone());
-    restarts.extend(outdated.clone());
+    if let Some(founder) = &outdated {
+        restarts.entry(founder.clone()).or_default();
+    }
     let is_by_rack = roll::rack::is_requested(pass, cluster, findings);
     let occupied = &emptying.occupied | &cluster.nodes.possibly_occupied;
     let deferred = inputs.upgrading.deferred.clone();

@@ -5,9 +5,9 @@ use ottla_model::{Object, ObjectKey, ObjectKind};
 
 use crate::model::Spec;
 use crate::rules::{Pass, Steps};
-use crate::{cruise_control, difference, validate};
+use crate::{cruise_control, difference, prune, validate};
 
-/// Deletes the objects that are not rendered, except for those that `earlier` steps hold or that the balancer manages.
+/// Deletes the objects that are not rendered, except for those that `earlier` steps hold or that other controllers manage.
 pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, objects: &[Object], earlier: &Steps) -> Steps {
     let has_rejected_listener = validate::listener_count(pass.kafka) != spec.draft.listeners.len();
     let is_held = |key: &ObjectKey| {
@@ -16,6 +16,7 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, objects: &[Object], earlier: 
         (has_rejected_listener && has_address)
             || earlier.held.contains(key)
             || cruise_control::is_of_balancer(key, &spec.name)
+            || prune::is_of_topics(key, pass.world)
     };
     let unwanted = difference::prune(objects, |body| spec.owns(Meta::of(body)), pass.world);
     Steps::of(unwanted.into_iter().filter(|action| !is_held(&action.target())))

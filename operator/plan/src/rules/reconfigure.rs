@@ -28,6 +28,9 @@ use crate::world::World;
 /// Settings by key.
 pub(crate) type Settings = BTreeMap<String, String>;
 
+/// The pods that need a restart, each with the keys that its broker cannot change while it runs.
+pub(crate) type Restarts = BTreeMap<String, BTreeSet<String>>;
+
 /// The retry interval for brokers that did not answer: short enough for a user who waits for a setting, but not every
 /// pass.
 const SILENCE_MS: i64 = 30_000;
@@ -36,7 +39,7 @@ const SILENCE_MS: i64 = 30_000;
 #[derive(Default)]
 struct Changes {
     steps: Steps,
-    restarts: BTreeSet<String>,
+    restarts: Restarts,
 }
 
 /// Returns whether a change of this key needs no restart, because brokers apply it dynamically or ignore it.
@@ -117,7 +120,7 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
     if !pool.is_broker || pool.nodes.iter().all(is_checked) {
         keys.remove(ANY_KEY);
     }
-    if !cluster.nodes.cordoned.is_empty() {
+    if !cluster.nodes.cordoned.is_empty() || may_return_cordoned(cluster, pool, world) {
         // The setting outlives its broker, and any pool may use that broker's id again.
         keys.insert(CORDONED.to_owned());
     }
@@ -132,8 +135,17 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
     keys
 }
 
+/// Returns whether the brokers of a pool may have been cordoned while it was deleted. Only the other pools have recorded
+/// that, and a recreated Kafka may lack their records.
+fn may_return_cordoned(spec: &Spec, pool: &Pool, world: &World) -> bool {
+    let is_own =
+        |claim: Meta<'_>| claim.has_our_labels(&spec.name) && claim.label(names::POOL_NAME) == Some(&pool.name);
+    world.config_maps_of(&spec.name).any(|(_, config)| recorded_keys(*config).contains(CORDONED))
+        || (world.pool_config(&spec.name, &pool.name).is_none() && world.claims().any(|(_, claim)| is_own(*claim)))
+}
+
 /// Decides which settings to send to running brokers. Also returns the pods that need a restart after all.
-pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) -> (BTreeSet<String>, Steps) {
+pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings) -> (Restarts, Steps) {
     let inquiry = pass.inquiry;
     let mut changes = Changes::default();
     let of_cluster = changeable(cluster);
@@ -257,8 +269,7 @@ fn send_settings(
         let is_unset = target.is_none() && (!setting.is_dynamic || started_with.contains_key(name));
         if is_unset || name == ADVERTISED {
             // No value means "unset", so only a restart without the setting can restore that state.
-            changes.restarts.insert(node.pod.clone());
-            return;
+            changes.restarts.entry(node.pod.clone()).or_default().insert(name.clone());
         }
         let is_of_cluster = is_of_cluster(name);
         if is_of_cluster && setting.is_per_broker {
@@ -269,6 +280,9 @@ fn send_settings(
         change.insert(name.clone(), target.map(str::to_owned));
     }
     let pod = &node.pod;
+    if changes.restarts.contains_key(pod) {
+        return;
+    }
     for (scope, settings) in [(Scope::Cluster, of_cluster), (Scope::Broker(node.id), of_broker)] {
         if !settings.is_empty() {
             changes.steps.actions.push(Action::Configure { pod: pod.clone(), access: access.clone(), scope, settings });

@@ -18,7 +18,7 @@ use crate::access::{self, Access};
 use crate::model::{Departing, Node, Nodes, Pool, Spec};
 use crate::plan::{Action, Wait};
 use crate::question::{Assignments, Inquiry, Members};
-use crate::rules::{Pass, Steps, detached, new_disks, reconfigure};
+use crate::rules::{Pass, Steps, detached, founding, new_disks, reconfigure, roll};
 use crate::validate;
 use crate::world::World;
 
@@ -81,7 +81,8 @@ fn remove_nodes(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Nodes
         (Some(Err(_)), Some(Ok(members))) if is_forced => {
             Ok(departure(&unknown, members).decide(true, &mut removal, findings))
         }
-        (_, Some(Err(_))) if is_forced && !has_votes => {
+        // Before the founding, `leftovers` protects the only claim that can have data.
+        (_, Some(Err(_))) if (is_forced && !has_votes) || founding::isolation::is_unfounded(pass, spec) => {
             // Unregistering would fail, and delay the pool's other changes, which may be what repairs the brokers.
             reachable = None;
             Ok(BTreeSet::new())
@@ -90,6 +91,13 @@ fn remove_nodes(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Nodes
         _ => Ok(leaving.keys().copied().collect()),
     };
     let Removal { draining, cordoned, mut steps } = removal;
+    // Clients depend on the nodes of a deleted pool as on any other, until these have handed everything over.
+    let is_needed = |node: &&Node| match &needed {
+        Ok(needed) => needed.contains(&node.id),
+        Err(_) => node.pod.rsplit_once('-').is_some_and(|(set, _)| !has_stopped(set, node, world)),
+    };
+    let relied_on = deleted.values().flatten().filter(is_needed);
+    steps.waits.extend(relied_on.filter_map(|node| roll::outage(&node.pod, world)));
     match needed {
         Ok(needed) => {
             take_from_pools(spec, &mut nodes.pools, &needed, reachable, world, &mut steps);

@@ -183,7 +183,7 @@ fn remembered(cluster: &str, pool: &Pool, world: &World) -> BTreeSet<Option<i64>
 }
 
 /// Takes the leaving volumes out of the storage of a pool, and returns them.
-fn take_leaving(pool: &mut Pool, world: &World) -> BTreeSet<Option<i64>> {
+pub(crate) fn take_leaving(pool: &mut Pool, world: &World) -> BTreeSet<Option<i64>> {
     let leaving = std::mem::take(&mut pool.leaving);
     let metadata = pool.storage.metadata_volume();
     let staying = pool.storage.volumes.iter().filter(|volume| !leaving.contains(&volume.id));

@@ -21,17 +21,22 @@ use crate::model::{Cluster, Node, Pool};
 use crate::plan::{Action, Wait};
 use crate::progress::needs;
 use crate::question::Inquiry;
-use crate::rules::{Pass, Steps, add_volume, detached, new_disks, resizing, resources};
+use crate::render::Changes;
+use crate::rules::upgrade::origin;
+use crate::rules::{Pass, Steps, add_volume, detached, new_disks, reconfigure, resizing, resources};
 use crate::upkeep::Upkeep;
 use crate::world::World;
 
+/// The most keys or paths that the text of a reason names. An event has room for 1,024 bytes.
+const NAMED_MAX: usize = 8;
+
 /// Why a pod is restarted; the names are those of Strimzi's events.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RestartReason {
-    /// Its configuration has changed.
-    ConfigChangeRequiresRestart,
-    /// It was created from an older template.
-    PodHasOldRevision,
+    /// Its configuration has changed in these keys. The set is empty if they are unknown.
+    ConfigChangeRequiresRestart(BTreeSet<String>),
+    /// Its template has changed at these paths, such as `spec.containers[kafka].image`. The set is empty if they are unknown.
+    PodHasOldRevision(BTreeSet<String>),
     /// A user asked for it by annotation.
     ManualRollingUpdate,
     /// A user asked for new disks by annotation.
@@ -50,10 +55,10 @@ pub enum RestartReason {
 
 impl RestartReason {
     /// Returns the reason used in the event that announces the restart.
-    pub const fn name(self) -> &'static str {
+    pub const fn name(&self) -> &'static str {
         match self {
-            RestartReason::ConfigChangeRequiresRestart => "ConfigChangeRequiresRestart",
-            RestartReason::PodHasOldRevision => "PodHasOldRevision",
+            RestartReason::ConfigChangeRequiresRestart(_) => "ConfigChangeRequiresRestart",
+            RestartReason::PodHasOldRevision(_) => "PodHasOldRevision",
             RestartReason::ManualRollingUpdate => "ManualRollingUpdate",
             RestartReason::NewDisks => "NewDisks",
             RestartReason::VolumeLost => "VolumeLost",
@@ -68,8 +73,8 @@ impl RestartReason {
 impl fmt::Display for RestartReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            RestartReason::ConfigChangeRequiresRestart => "its configuration has changed",
-            RestartReason::PodHasOldRevision => "it was made from an older template",
+            RestartReason::ConfigChangeRequiresRestart(_) => "its configuration has changed",
+            RestartReason::PodHasOldRevision(_) => "its template has changed",
             RestartReason::ManualRollingUpdate => "an annotation asks for it",
             RestartReason::NewDisks => "an annotation asks for new disks",
             RestartReason::VolumeLost => "a volume is lost, so it gets a new one and copies its replicas back",
@@ -77,7 +82,17 @@ impl fmt::Display for RestartReason {
             RestartReason::FileSystemResizeNeeded => "a volume's file system grows only when it is mounted again",
             RestartReason::PodResourcesChanged => "its machine cannot resize it in place",
             RestartReason::Adoption => "an adoption, or its return, has changed its entry in the StrimziPodSet",
-        })
+        })?;
+        let (RestartReason::ConfigChangeRequiresRestart(changed) | RestartReason::PodHasOldRevision(changed)) = self
+        else {
+            return Ok(());
+        };
+        let named = Vec::from_iter(changed.iter().take(NAMED_MAX).map(String::as_str)).join(", ");
+        match changed.len() {
+            0 => Ok(()),
+            1..=NAMED_MAX => write!(f, " ({named})"),
+            count => write!(f, " ({named} and {} more)", count - NAMED_MAX),
+        }
     }
 }
 
@@ -86,7 +101,7 @@ pub(crate) struct Inputs {
     /// Objects that are about to change.
     pub(crate) pending: BTreeSet<ObjectKey>,
     /// Pods whose brokers cannot apply a changed setting at run time.
-    pub(crate) restarts: BTreeSet<String>,
+    pub(crate) restarts: reconfigure::Restarts,
     /// Pods whose restart would take away a volume or a broker that may still have replicas.
     pub(crate) occupied: BTreeSet<String>,
     /// The founder's pod, if it is waiting to join a cluster that does not exist.
@@ -229,8 +244,10 @@ fn examine_pool<'a>(
         let is_lacking = add_volume::lacks_volume(pool, pod);
         let is_next = !(is_lacking && is_behind);
         is_behind |= is_lacking;
-        let must_restart = inputs.restarts.contains(&node.pod);
-        let mut reasons = restart_reasons(&wanted.body, pod, must_restart);
+        let must_restart = inputs.restarts.contains_key(&node.pod);
+        let mut changes = origin::missed_by(pod, pass.kafka.name(), pool, world);
+        changes.keys.extend(inputs.restarts.get(&node.pod).into_iter().flatten().cloned());
+        let mut reasons = named_reasons(&wanted.body, pod, must_restart, changes);
         reasons.extend(crashes::needs_format(pod).then_some(RestartReason::VolumeEmpty));
         let must_remount = resizing::needs_remount(pod, world, now);
         reasons.extend(must_remount.then_some(RestartReason::FileSystemResizeNeeded));
@@ -320,13 +337,20 @@ pub(crate) fn is_current(pod: Pod<'_>, objects: &[Object]) -> bool {
 
 /// Returns why a pod must be restarted, given the wanted StatefulSet.
 pub fn restart_reasons(wanted: &Value, pod: Pod<'_>, must_restart: bool) -> Vec<RestartReason> {
+    named_reasons(wanted, pod, must_restart, Changes::default())
+}
+
+/// Like [`restart_reasons`], with the changes that the pod has missed.
+pub(crate) fn named_reasons(wanted: &Value, pod: Pod<'_>, must_restart: bool, changes: Changes) -> Vec<RestartReason> {
     let template = StatefulSet::of(wanted).template();
     let differs = |key: &str| template.annotation(key) != pod.annotation(key);
     let mut reasons = Vec::new();
     if must_restart || differs(names::CONFIGURATION_HASH) {
-        reasons.push(RestartReason::ConfigChangeRequiresRestart);
-    } else if differs(names::REVISION) {
-        reasons.push(RestartReason::PodHasOldRevision);
+        reasons.push(RestartReason::ConfigChangeRequiresRestart(changes.keys));
+    }
+    // The revision covers the configuration too.
+    if differs(names::REVISION) && (reasons.is_empty() || !changes.fields.is_empty()) {
+        reasons.push(RestartReason::PodHasOldRevision(changes.fields));
     }
     if pod.requests_restart() {
         reasons.push(RestartReason::ManualRollingUpdate);

@@ -52,7 +52,8 @@ pub(crate) fn decide(pass: &Pass<'_>, findings: &mut Findings) -> Option<Renewal
         inquiry.withdraw_key_requests();
         return None;
     }
-    found.warnings.retain(|warning| warning.reason == Reason::CertificateAuthority);
+    let reasons = [Reason::CertificateAuthority, Reason::CaLost, Reason::CaChanging];
+    found.warnings.retain(|warning| reasons.contains(&warning.reason));
     findings.warnings.extend(found.warnings);
     certificates.secrets.iter_mut().for_each(parts::mark);
     let config = spec.draft.config.clone();
@@ -83,6 +84,7 @@ impl Renewal {
         plan.append(Steps { again_at, ..Steps::of(writes) });
         plan.append(loading);
         plan.issued = certificates.issued;
+        plan.events.extend(certificates.events);
         KafkaStatus::edit(&mut plan.status, |planned| status::update_certificates(planned, &cluster));
         plan.console = console::republish(&cluster, pass.inquiry);
     }

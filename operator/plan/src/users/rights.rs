@@ -130,7 +130,7 @@ fn is_denial(rule: &Rule) -> bool {
 }
 
 /// Describes a rule without its principal. Statuses store this text.
-fn entry(Rule { pattern, host, operation, .. }: &Rule) -> String {
+pub(crate) fn entry(Rule { pattern, host, operation, .. }: &Rule) -> String {
     let (kind, pattern_type) = (pattern.resource_type.constant(), pattern.pattern_type.constant());
     format!("{} on {kind}:{pattern_type}:{} from {host}", operation.constant(), pattern.name)
 }

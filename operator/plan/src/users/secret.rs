@@ -11,10 +11,11 @@ use ottla_model::{Object, ObjectKind, names, window};
 use ottla_pki::{Due, FORCE_RENEW, Identity, Policy, RenewalSettings, Role, Secret, Term};
 use ottla_vocabulary::Timestamp;
 
-use super::Inputs;
 use super::cert_manager::Issuance;
+use super::{Inputs, UserPlan};
 use crate::model::Metadata;
 use crate::parts;
+use crate::plan::{Action, Event};
 use crate::rules::certificates::without_request;
 use crate::validate;
 
@@ -233,4 +234,23 @@ pub(super) fn render(
     let mut object = Object::new(ObjectKind::Secret, &secret);
     parts::mark(&mut object);
     object
+}
+
+/// Returns the event for a change that replaces the password or the certificate of a user. The first ones have none.
+/// `was_lost` says that the only copy of earlier ones has gone with their Secret.
+pub(super) fn describe_rotation(plan: &UserPlan, old: Option<&Object>, was_lost: bool) -> Option<Event> {
+    let Some(Action::Apply(new)) = &plan.secret else { return None };
+    let is_replaced = |entry: &str| {
+        let (new, old) = (new.body["data"][entry].as_str(), old.and_then(|old| old.body["data"][entry].as_str()));
+        new.is_some() && new != old && (old.is_some() || was_lost)
+    };
+    // Users may write the entry with the password, but this one follows only when the brokers have.
+    let (reason, note) = if is_replaced(JAAS) {
+        ("PasswordChanged", format!("{} has a new password, and the brokers refuse the old one", new.key))
+    } else if is_replaced(&format!("{IDENTITY}.crt")) {
+        ("CertificateRenewed", format!("{} has {}", new.key, plan.issued.as_ref()?))
+    } else {
+        return None;
+    };
+    Some(Event { reason, is_warning: was_lost, note, after: Some(new.key.clone()) })
 }

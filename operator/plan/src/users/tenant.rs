@@ -173,8 +173,8 @@ fn why_excessive(grant: &Grant, rule: &Rule) -> Option<(&'static [&'static str],
 /// Reports a part of a spec that the user does not get. If that very spec was ready, the grant has shrunk, and a refusal
 /// would also stop the renewal of the user's credentials.
 fn report_excess(resource: &KafkaUser, path: &Path, why: &str, findings: &mut Findings) {
-    let was_accepted = resource.status.observed_generation == resource.metadata.generation
-        && resource.status.condition("Ready").is_some();
+    let was_accepted =
+        resource.status.observed_generation == resource.metadata.generation && resource.status.holds("Ready");
     add(path, why, if was_accepted { &mut findings.warnings } else { &mut findings.refusals });
 }
 

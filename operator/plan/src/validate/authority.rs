@@ -44,6 +44,7 @@ pub(crate) fn read(place: &Place<'_>, findings: &mut Findings) -> Authority {
         cert_manager: is_external.then(|| cert_manager(&place, findings)).flatten(),
         is_kept: flag("generateCertificateAuthority"),
         is_owned: flag("generateSecretOwnerReference"),
+        is_retained: place.field("generateSecretOwnerReference").flag() != Some(true),
         term,
         policy: match place.field("certificateExpirationPolicy").text() {
             Some("replace-key") => Policy::ReplaceKey,

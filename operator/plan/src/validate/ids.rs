@@ -49,7 +49,11 @@ impl Ids {
         let (listed, taken) = (known.keys().cloned().collect(), known.values().copied().collect());
         let mut ids = Ids { known, listed, spare: BTreeSet::new(), claimed_ordinals: BTreeMap::new(), taken };
         let mut spare = Vec::new();
-        for (name, claim) in world.claims().filter(|(_, claim)| ownership::is_claim_of(kafka.name(), adopts, *claim)) {
+        let mut claims =
+            Vec::from_iter(world.claims().filter(|(_, claim)| ownership::is_claim_of(kafka.name(), adopts, *claim)));
+        // The id of a claim that no plan has seen is a guess, and must not displace one that is recorded.
+        claims.sort_by_key(|(_, claim)| claim.annotation(names::NODE_ID).is_none());
+        for (name, claim) in claims {
             let Some((pod, id)) = claimed(kafka.name(), (name, claim)) else { continue };
             if adoption::is_from_strimzi(claim) && claim.annotation(names::NODE_ID).is_none() {
                 spare.push((pod, id));

@@ -5,8 +5,10 @@ mod algorithm;
 mod bad_input;
 mod cert_manager;
 mod isolation;
+mod loss;
 mod refused;
 mod steps;
+mod waiting;
 
 use std::collections::BTreeMap;
 
@@ -16,13 +18,18 @@ use ottla_pki::Certificate;
 use ottla_plan::{Action, Plan};
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, built, messages, parsed, pool, pooled, smallest, state, trusts, with};
+use crate::support::{
+    Namespace, annotate, built, messages, parsed, pool, pooled, reasons, smallest, state, trusts, with,
+};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 const KEY: &str = "my-cluster-cluster-ca";
 const CERTIFICATE: &str = "my-cluster-cluster-ca-cert";
+const CLIENTS_KEY: &str = "my-cluster-clients-ca";
+const CLIENTS_CERTIFICATE: &str = "my-cluster-clients-ca-cert";
 const NODES: &str = "my-cluster-kafka-node-certs";
 const OPERATOR: &str = "my-cluster-cluster-operator-certs";
+const TRUST_SECONDS: &str = "ottla.io/ca-trust-seconds";
 
 fn secret(name: &str) -> ObjectKey {
     ObjectKind::Secret.named(name)
@@ -53,6 +60,31 @@ fn several() -> (Namespace, Kafka, [KafkaNodePool; 1]) {
     namespace.converge(&mut kafka, &mut pools);
     assert_eq!(state(kafka.status.json()), "Ready", "{:#}", kafka.status.json());
     (namespace, kafka, pools)
+}
+
+/// Returns the smallest cluster whose clients depend on both CAs.
+fn with_tls_clients() -> Kafka {
+    let listener =
+        json!({"name": "tls", "port": 9093, "type": "internal", "tls": true, "authentication": {"type": "tls"}});
+    with(&with(&smallest(), "/kafka/listeners", json!([listener])), "/entityOperator", json!({"userOperator": {}}))
+}
+
+/// Returns the certificate that the only node presents.
+fn presented(namespace: &Namespace) -> Vec<u8> {
+    namespace.keystores["my-cluster-kafka-0"][1].clone()
+}
+
+/// Returns the reasons of the events of some plans.
+fn events(plans: &[Plan]) -> Vec<&'static str> {
+    plans.iter().flat_map(|plan| &plan.events).map(|event| event.reason).collect()
+}
+
+/// Returns the message of the only warning with a reason, if there is one.
+fn warning(kafka: &Kafka, reason: &str) -> Option<String> {
+    let mut found = reasons(kafka.status.json(), "Warning");
+    found.retain(|text| text.starts_with(reason));
+    assert!(found.len() <= 1, "{found:#?}");
+    found.pop()
 }
 
 /// Asserts that the operator and every pod accept the certificate that each other pod has loaded.
@@ -131,6 +163,7 @@ fn certificates_are_renewed_in_time_and_in_the_window_and_restart_nobody() {
         let issued: Vec<&String> = plans.iter().flat_map(|plan| &plan.issued).collect();
         // Both authorities, the node and the operator.
         assert_eq!(issued.len(), 4 * renewals, "{issued:#?}");
+        assert_eq!(events(&plans), ["CaRenewed"; 2].repeat(renewals));
         assert_eq!((restarts(&plans), state(kafka.status.json()).as_str()), (0, "Ready"));
     }
     assert_ne!(namespace.data(CERTIFICATE), before);
@@ -310,7 +343,7 @@ fn no_plan_shows_a_key_or_deletes_a_secret() {
     }
 }
 
-/// Nodes keep trusting each other at every step after Secrets of the cluster CA are deleted.
+/// Nodes keep trusting each other at every step after Secrets of the cluster CA are deleted. No client has TLS, so nothing waits.
 #[test]
 fn an_authority_that_was_deleted_by_hand_is_made_anew_and_nobody_is_cut_off() {
     for lost in [&[KEY][..], &[CERTIFICATE], &[KEY, CERTIFICATE]] {

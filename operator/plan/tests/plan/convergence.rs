@@ -135,7 +135,7 @@ fn a_pod_is_restarted_only_after_its_stateful_set_was_seen_and_with_its_reason()
     namespace.settle();
     let plan = namespace.plan(&kafka, &[]);
     let [Action::RestartPod { reasons, .. }] = plan.actions.as_slice() else { panic!("{plan}") };
-    assert_eq!(*reasons, [RestartReason::ConfigChangeRequiresRestart]);
+    assert_eq!(*reasons, [RestartReason::ConfigChangeRequiresRestart(["num.partitions".to_owned()].into())]);
 }
 
 #[test]
@@ -401,6 +401,9 @@ fn a_stateful_set_that_was_scaled_by_hand_is_scaled_back() {
         let mut plan = namespace.reconcile(&mut kafka, &mut []);
         // Every new pod gets its labels, even a surplus one.
         plan.actions.retain(|action| !matches!(action, Action::Relabel { pod, .. } if pod == "my-cluster-kafka-1"));
+        // Its claim is marked as holding no data of the cluster.
+        plan.actions
+            .retain(|action| !matches!(action, Action::Annotate { key, .. } if key.name == "data-my-cluster-kafka-1"));
         assert!(matches!(plan.actions.as_slice(), [Action::Apply(set)] if set.key == key), "{replicas}: {plan}");
         namespace.converge(&mut kafka, &mut []);
         assert_eq!(state(kafka.status.json()), "Ready");
@@ -425,7 +428,7 @@ fn an_unready_pod_is_named_with_what_kubernetes_says() {
     namespace.world.insert(ottla_model::Object { key, body });
     let plan = namespace.plan(&kafka, &[]);
     kafka.status = plan.status.into();
-    assert_eq!(state(kafka.status.json()), "NotReady Updating");
+    assert_eq!(state(kafka.status.json()), "NotReady PodStuck");
     assert!(messages(kafka.status.json())[0].ends_with(
         "waiting for pod my-cluster-kafka-0 to become ready: Unschedulable: 0/1 nodes are available: 1 Insufficient memory."
     ));

@@ -69,8 +69,8 @@ fn what_depends_on_a_refused_object_waits_and_is_named_with_it() {
     assert_eq!(state(kafka.status.json()), "NotReady KubernetesClientException");
     let expected =
         "NetworkPolicy my-cluster-network-policy-kafka: denied by a policy; this delays StatefulSet my-cluster-kafka";
-    // As `NotReady` and as `Stalled`.
-    assert_eq!(conditions(kafka.status.json(), "KubernetesClientException"), [expected; 2]);
+    // As `NotReady`, as `Stalled` and as `Ready`.
+    assert_eq!(conditions(kafka.status.json(), "KubernetesClientException"), [expected; 3]);
     namespace.refused.clear();
     namespace.converge(&mut kafka, &mut []);
     assert_eq!(state(kafka.status.json()), "Ready");

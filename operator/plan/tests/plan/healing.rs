@@ -184,7 +184,7 @@ fn an_emptied_broker_that_votes_allows_only_the_restarts_that_the_quorum_can_spa
         cluster.report_emptied(4);
         cluster.namespace.lagging.extend(lagging.iter().copied().map(NodeId));
         assert_eq!(cluster.is_restarted(), is_restarted);
-        assert_eq!(state(cluster.kafka.status.json()), "NotReady Updating");
+        assert_eq!(state(cluster.kafka.status.json()), "NotReady PodStuck");
     }
 }
 

@@ -193,7 +193,10 @@ fn a_claim_that_goes_with_a_deleted_cluster_says_nothing_about_the_next_one() {
                 let mut body = old_claim;
                 body["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
                 namespace.world.insert(Object { key: claim.clone(), body });
+                // The old pod may be stopped, because its claim goes anyway.
+                namespace.may_lose = true;
                 namespace.reconcile(&mut again, &mut []);
+                namespace.may_lose = false;
             }
             namespace.world.remove(&claim);
             namespace.world.remove(&pod);
@@ -239,6 +242,10 @@ fn controllers_without_disks_found_their_cluster_anew_only_when_all_have_gone_at
     namespace.is_without_image = false;
     let founder = ObjectKind::Pod.named("my-cluster-a-0");
     let before = namespace.world.get(&founder).unwrap()["metadata"]["uid"].clone();
+    namespace.voters.clear();
+    // The other pods would read the permission too, so they stop first.
+    namespace.reconcile(&mut kafka, &mut pools);
+    assert_eq!((quorum(&namespace).as_str(), pods(&namespace).len()), ("--no-initial-controllers", 1));
     namespace.reconcile(&mut kafka, &mut pools);
     assert_eq!(quorum(&namespace), "--standalone");
     namespace.reconcile(&mut kafka, &mut pools);

@@ -110,6 +110,8 @@ fn a_broker_is_restarted_only_while_its_partitions_can_do_without_it() {
 
     // No answer is not a permission to restart.
     let mut world = namespace.world.clone();
+    let access = ottla_plan::Access::for_health(&world, kafka.name(), kafka.namespace()).unwrap();
+    world.learn(Question::Health(access), Answer::Health(ottla_plan::question::Health::Unknown));
     let asked = plan_kafka(&kafka, &pools, &world, &namespace.settings, NOW);
     assert!(asked.actions.is_empty() && asked.questions.len() == 1, "{asked}");
     world.learn(asked.questions[0].clone(), Answer::Members(Err("connection refused".to_owned())));

@@ -52,7 +52,9 @@ fn default_quotas_are_set_repaired_and_removed_without_a_restart() {
     assert!(namespace.default_quotas.is_empty());
     assert!(!plans.iter().flat_map(|plan| &plan.actions).any(|action| matches!(action, Action::RestartPod { .. })));
     namespace.silence = Some("nobody should ask".to_owned());
-    assert_eq!(namespace.plan(&kafka, &[]).status, *kafka.status.json());
+    let plan = namespace.plan(&kafka, &[]);
+    assert!(plan.is_settled(), "{plan}");
+    assert_eq!(plan.status["conditions"], kafka.status.json()["conditions"]);
 }
 
 #[test]

@@ -234,7 +234,7 @@ fn a_planned_restart_has_its_own_condition_and_is_no_outage_unless_it_takes_too_
     }
     assert_eq!(told, 1);
     let restarting = condition(kafka.status.json(), "Restarting").unwrap().clone();
-    assert_eq!(restarting["message"], "my-cluster-kafka-0: its configuration has changed");
+    assert_eq!(restarting["message"], "my-cluster-kafka-0: its configuration has changed (num.partitions)");
     assert_eq!(restarting["reason"], "ConfigChangeRequiresRestart");
     assert_ne!(kafka.status.json()["observedGeneration"], json!(kafka.metadata.generation), "not done yet");
 
@@ -247,14 +247,14 @@ fn a_planned_restart_has_its_own_condition_and_is_no_outage_unless_it_takes_too_
     let deadline = waiting.again_at.unwrap();
     namespace.clock = deadline.0 - crate::support::NOW.0;
     let late = namespace.plan(&kafka, &[]);
-    assert_eq!((state(&late.status).as_str(), condition(&late.status, "Restarting")), ("NotReady Updating", None));
+    assert_eq!((state(&late.status).as_str(), condition(&late.status, "Restarting")), ("NotReady PodDown", None));
 
     namespace.clock = 1000;
     namespace.converge(&mut kafka, &mut []);
     assert_eq!((state(kafka.status.json()).as_str(), condition(kafka.status.json(), "Restarting")), ("Ready", None));
     // This deletion is unplanned.
     namespace.world.remove(&pod).unwrap();
-    assert_eq!(state(&namespace.plan(&kafka, &[]).status), "NotReady Updating");
+    assert_eq!(state(&namespace.plan(&kafka, &[]).status), "NotReady PodDown");
 }
 
 #[test]

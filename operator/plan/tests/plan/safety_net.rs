@@ -1,5 +1,7 @@
 //! The trash, the audit trail, and the KafkaTopics of protected and restored topics.
 
+mod brakes;
+
 use ottla_config::catalogue::{DELETION_PROTECTION_KEY, HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
 use ottla_config::{audit, trash};
 use ottla_crds::raw::KafkaTopic;

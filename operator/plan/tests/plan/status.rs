@@ -1,5 +1,8 @@
 //! The status of a cluster: columns and conditions, without warnings that need no action.
 
+mod outages;
+mod restart_reasons;
+
 use ottla_crds::raw::Kafka;
 use ottla_model::ObjectKind;
 use serde_json::{Value, json};

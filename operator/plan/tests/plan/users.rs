@@ -1,5 +1,6 @@
 //! KafkaUsers against in-memory Secrets and brokers: certificates, passwords, access rules, and the final status.
 
+mod events;
 mod rights;
 
 use k8s_openapi::ByteString;

@@ -119,9 +119,7 @@ impl ApiStore<'_> {
             resource.map_or(Owner { kind: Kind::Kafka, metadata: &metadata, status: &Value::Null }, Owner::from);
         tracing::info!(resource = %subject, reason = event.reason, "{}", event.note);
         let type_ = if event.is_warning { EventType::Warning } else { EventType::Normal };
-        // The recorder counts events with the same reason and action as one series, and keeps the first note.
-        let action = format!("Rebalance-{}", &ottla_model::fingerprint::of_text(&event.note)[24..]);
-        report::event(self.context, subject, type_, event.reason, &action, event.note.clone(), None).await;
+        report::event(self.context, subject, type_, event.reason, "Rebalance", event.note.clone(), None).await;
     }
 }
 

@@ -117,6 +117,53 @@ fn departed_resources_are_due_after_the_grace_period_however_they_left() {
 }
 
 #[test]
+fn a_prune_or_a_revert_that_arrives_slowly_is_handed_out_whole() {
+    let (mut now, step) = (Instant::now(), GRACE - Duration::from_secs(1));
+    let numbered = |number: usize| topic(&format!("t{number:04}"), "one", &Value::Null);
+    let gone =
+        |members: &mut Topics, now| work(members, now).concat().iter().filter(|it| it.starts_with("gone")).count();
+    let mut members = listed((0..1300).map(numbered).collect(), now);
+    let link = Arc::new(Link::new(Access::plaintext("a:1"), None, true));
+    members.follow(&BTreeMap::from([(("a".to_owned(), "one".to_owned()), link)]), now);
+    for number in 0..1100 {
+        members.on_event(Event::Delete(numbered(number)), now);
+        if number % 100 == 99 {
+            now += step;
+            assert_eq!(gone(&mut members, now), 0);
+        }
+    }
+    members.on_event(Event::Apply(numbered(0)), now);
+    assert_eq!(gone(&mut members, now + step), 0);
+    now += GRACE;
+    assert_eq!(gone(&mut members, now), 1100);
+
+    let began = now;
+    let mut endless = (1100..1300).map(|number| {
+        members.on_event(Event::Delete(numbered(number)), now);
+        now += step;
+        (gone(&mut members, now), now - began)
+    });
+    let (_, waited) = endless.find(|(count, _)| 0 < *count).unwrap();
+    assert!((POSTPONED_MAX..=POSTPONED_MAX + GRACE + step).contains(&waited), "{waited:?}");
+}
+
+#[test]
+fn a_deletion_postpones_those_of_its_cluster_in_other_namespaces() {
+    let (now, step) = (Instant::now(), GRACE - Duration::from_secs(1));
+    let link = Arc::new(Link::new(Access::plaintext("a:1"), None, true));
+    // Each watched namespace has a queue of its own.
+    let mut queues = [now, now + step].map(|deleted_at| {
+        let mut members = listed(vec![topic("x", "one", &Value::Null)], now);
+        members.follow(&BTreeMap::from([(("a".to_owned(), "one".to_owned()), Arc::clone(&link))]), now);
+        work(&mut members, now);
+        members.on_event(Event::Delete(topic("x", "one", &Value::Null)), deleted_at);
+        members
+    });
+    assert_eq!(queues[0].next(), Some(now + step + GRACE));
+    assert_eq!(work(&mut queues[0], now + step + GRACE), [["gone x"]]);
+}
+
+#[test]
 fn only_resources_of_a_changed_cluster_are_due() {
     let now = Instant::now();
     let mut members = listed(vec![topic("x", "one", &Value::Null), topic("y", "two", &Value::Null)], now);

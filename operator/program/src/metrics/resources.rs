@@ -60,7 +60,7 @@ impl Present {
 }
 
 pub(super) fn render(page: &mut Page, kind: Kind, resources: &[Present]) {
-    // A pool has no condition Ready, and a rebalance has it only once it is over.
+    // A pool repeats the readiness of its Kafka, and a rebalance is ready only once it is over.
     let has_readiness = !matches!(kind, Kind::KafkaNodePool | Kind::KafkaRebalance);
     let mut counts = BTreeMap::<&str, [u64; 3]>::new();
     for resource in resources {

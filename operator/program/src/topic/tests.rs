@@ -2,8 +2,11 @@
 //! requests.
 
 mod broker;
+mod histories;
 mod lag;
+mod partitions;
 mod protection;
+mod prune;
 mod takeover;
 
 use std::sync::atomic::AtomicBool;
@@ -357,7 +360,7 @@ async fn a_topic_stays_if_a_resource_on_a_later_page_of_the_list_claims_it() {
     let taken = ["claimed", "unclaimed"].map(|name| (name, name, Control::Take(Default::default())));
     record.write(&context, taken).await.unwrap();
     let gone: Vec<_> = record.entries().map(|(uid, entry)| departure::recorded(&cluster, uid, entry)).collect();
-    let orphans = departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap();
+    let orphans = departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap().orphans;
     assert_eq!(orphans.iter().map(|orphan| orphan.uid.as_str()).collect::<Vec<_>>(), ["unclaimed"]);
 }
 
@@ -408,10 +411,10 @@ async fn a_waiting_deletion_is_dropped_when_the_record_is_read_under_a_new_crd()
         "status": {"topicName": "orders", "topicId": id.to_string()},
     });
     let gone = [Arc::new(serde_json::from_value::<CompactTopic>(last).unwrap())];
-    assert_eq!(departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap().len(), 1);
+    assert_eq!(departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap().orphans.len(), 1);
     server.state().metadata.insert("customresourcedefinitions", json!({"uid": "created again"}));
     let record = load().await;
-    assert_eq!(departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap().len(), 0);
+    assert_eq!(departure::topics_to_delete(&context, &cluster, &record, &gone).await.unwrap().orphans.len(), 0);
 }
 
 #[tokio::test]

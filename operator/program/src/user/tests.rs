@@ -369,3 +369,45 @@ async fn a_user_that_was_ready_under_strimzi_reports_that_its_cluster_is_gone() 
     let gone = crate::unserved::Served::Nowhere { why: "there is no Kafka".to_owned(), is_certain: true };
     assert!(gone.why_not(&old.resource()).is_some());
 }
+
+/// Returns the reason, the kind of the resource and the note of each event so far.
+fn events(state: &State) -> Vec<[&str; 3]> {
+    let fields = state.published.iter().map(|event| [&event["reason"], &event["regarding"]["kind"], &event["note"]]);
+    fields.map(|fields| fields.map(|field| field.as_str().unwrap())).collect()
+}
+
+#[tokio::test]
+async fn a_changed_secret_takes_effect_long_before_the_periodic_pass() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    let mut bob = spec("scram-sha-512");
+    bob["spec"]["authentication"]["password"] = json!({"valueFrom": {"secretKeyRef": {"name": "own", "key": "text"}}});
+    let own = |text: &str| json!({"metadata": {"name": "own", "resourceVersion": text}, "data": {"text": text}});
+    operate(&server, &broker, async {
+        server.state().secrets.insert("own".to_owned(), own("b25l"));
+        server.state().apply("alice", &spec("scram-sha-512"));
+        server.state().apply("bob", &bob);
+        server.until(all_ready).await;
+        let before = broker.state().passwords.clone();
+        server.state().secrets.insert("own".to_owned(), own("dHdv"));
+        server.state().secrets.entry("alice".to_owned()).and_modify(|secret| {
+            secret["metadata"]["annotations"][ottla_pki::FORCE_RENEW] = json!("true");
+            secret["metadata"]["resourceVersion"] = json!("2");
+        });
+        tokio::time::pause();
+        tokio::time::advance(poll::INTERVAL).await;
+        tokio::time::resume();
+        server.until(|state| state.published.len() == 2).await;
+        assert!(["alice", "bob"].iter().all(|name| broker.state().passwords[*name] != before[*name]));
+    })
+    .await;
+    assert!(events(&server.state()).iter().all(|event| event[..2] == ["PasswordChanged", "KafkaUser"]));
+}
+
+#[tokio::test]
+async fn deleted_users_share_an_event_on_their_kafka() {
+    let (server, broker) = (Server::start().await, Broker::start().await);
+    broker.state().passwords.extend(["one", "two"].map(|name| (name.to_owned(), Vec::new())));
+    operate(&server, &broker, server.until(|state| !state.published.is_empty())).await;
+    let note = "users without a KafkaUser have lost their permissions, quotas and passwords (2 in all): one, two";
+    assert_eq!(events(&server.state()), [["UserDeleted", "Kafka", note]]);
+}

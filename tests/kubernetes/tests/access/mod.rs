@@ -60,8 +60,6 @@ fn a_binding_follows_consent_and_new_passwords_without_polling() {
     );
 
     annotate("secret/alice", "strimzi.io/force-renew=true");
-    // Secrets are not watched, so this makes the user due.
-    server.run(&["--namespace", &home, "label", "kafkauser/alice", "team=a"]);
     eventually("the new password is copied", || original() != first && copy() == original());
     annotate("kafkauser/alice", "ottla.io/allow-access-from-");
     says("spec.user: ");

@@ -137,7 +137,7 @@ impl Cluster<'_> {
     fn apply(&self, authority: &Value, algorithm: &str) {
         let listener = json!({"name": "tls", "port": 9093, "type": "internal", "tls": true});
         let kafka = json!({"replicas": 3, "listeners": [listener], "storage": {"type": "ephemeral"}});
-        let annotations = json!({"ottla.io/key-algorithm": algorithm});
+        let annotations = json!({"ottla.io/key-algorithm": algorithm, "ottla.io/ca-trust-seconds": "0"});
         self.manager.server.apply(&json!({
             "apiVersion": "kafka.strimzi.io/v1beta2",
             "kind": "Kafka",

@@ -16,7 +16,7 @@ spec:
 life:
   pod: c-a-0
   change: {kafka: {readinessProbe: {timeoutSeconds: 7}}}
-  mistake: {kafka: {listeners: [{name: plain, port: many, type: internal, tls: false}]}}
+  mistake: {kafka: {listeners: [{name: plain, port: 9404, type: internal, tls: false}]}}
 ---
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaNodePool

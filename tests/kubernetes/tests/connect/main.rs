@@ -85,7 +85,9 @@ impl Namespace {
     /// Waits until the current generation of a resource has a condition of this type whose message contains `words`.
     fn says(&self, target: &str, kind: &str, words: &str) -> Value {
         self.until(target, &format!("is {kind} {words}"), |resource| {
-            let is_meant = |one: &Value| one["type"] == kind && one["message"].as_str().unwrap_or("").contains(words);
+            let is_meant = |one: &Value| {
+                one["type"] == kind && one["status"] != "False" && one["message"].as_str().unwrap_or("").contains(words)
+            };
             resource["status"]["observedGeneration"] == resource["metadata"]["generation"]
                 && resource["status"]["conditions"].as_array().into_iter().flatten().any(is_meant)
         })

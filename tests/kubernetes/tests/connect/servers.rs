@@ -13,7 +13,7 @@ use crate::Namespace;
 fn has(resource: &Value, kind: &str) -> bool {
     let mut conditions = resource["status"]["conditions"].as_array().into_iter().flatten();
     resource["status"]["observedGeneration"] == resource["metadata"]["generation"]
-        && conditions.any(|one| one["type"] == kind)
+        && conditions.any(|one| one["type"] == kind && one["status"] != "False")
 }
 
 #[test]

@@ -109,7 +109,9 @@ fn changes_of_a_cluster_are_accepted_and_alter_its_objects() {
         "docs/run/healing.md",
         "docs/run/hibernation.md",
         "docs/run/nodes.md",
+        "docs/run/topics.md",
         "docs/run/upgrades.md",
+        "docs/secure/tls.md",
     ];
     assert_eq!(guides_without_effect(&cluster), expected);
 }

@@ -43,6 +43,8 @@ impl ClusterCa {
         let windows = authority::maintenance(&document.place().field("maintenanceTimeWindows"), reported);
         let window_open = window::allows_maintenance(&windows, now);
         let renewal_settings = RenewalSettings { term: wanted.term, policy: wanted.policy, window_open };
-        Ok(Some(ClusterCa { authority: found.without_pods(), renewal_settings }))
+        // Nobody ends a replacement in Secrets that the user has taken over.
+        let authority = if wanted.is_kept { found.without_pods() } else { found };
+        Ok(Some(ClusterCa { authority, renewal_settings }))
     }
 }

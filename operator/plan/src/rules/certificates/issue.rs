@@ -66,7 +66,7 @@ pub(super) fn to_all(
     let Holders { spec, nodes, listeners, .. } = *holders;
     let (authority, signer) = match known {
         CaState::Nothing => (None, None),
-        CaState::Broken(fault) => (None, Some(Err(fault.clone()))),
+        CaState::Broken(fault) | CaState::Lost(fault) => (None, Some(Err(fault.clone()))),
         CaState::Whole(authority) if spec.cluster_ca.cert_manager.is_some() => (Some(&**authority), None),
         CaState::Whole(authority) => {
             (Some(&**authority), Some(authority.signer(now).map_err(|fault| fault.to_string())))
@@ -75,7 +75,7 @@ pub(super) fn to_all(
     let renewal_settings = renewal_settings(spec, Role::Cluster, now);
     let clients = match clients_ca {
         CaState::Whole(authority) => Some(&**authority),
-        CaState::Nothing | CaState::Broken(_) => None,
+        CaState::Nothing | CaState::Broken(_) | CaState::Lost(_) => None,
     };
     let mut issuer = Issuer {
         holders,
@@ -106,11 +106,11 @@ pub(super) fn to_all(
     if let Some(Err(fault)) = &issuer.signer {
         let complaint = complaint(spec, Role::Cluster, fault);
         match issuer.lacking.is_empty() {
-            true => findings.warn(&Subject::Kafka, Reason::CertificateAuthority, complaint),
+            true => findings.warn(&Subject::Kafka, known.reason(), complaint),
             false => {
                 let lacking = issuer.lacking.join(", ");
                 let message = format!("{complaint}; without it there is no certificate for {lacking}");
-                findings.refuse_as(&Subject::Kafka, Reason::CertificateAuthority, message);
+                findings.refuse_as(&Subject::Kafka, known.reason(), message);
             }
         }
     }

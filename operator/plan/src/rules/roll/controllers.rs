@@ -1,12 +1,11 @@
 //! Lets controllers restart while brokers are down. A broker depends on the controllers to become ready, so their old
 //! configuration may be what keeps it down.
 
-use ottla_model::names;
 use ottla_model::view::Pod;
 use ottla_vocabulary::Timestamp;
 
 use super::RECOVERY_MS;
-use crate::access::{self, Access};
+use crate::access;
 use crate::model::{Cluster, Pool};
 use crate::plan::Wait;
 use crate::question::{Answer, Inquiry, Members, Question};
@@ -33,9 +32,7 @@ pub(super) fn quorum<'a>(cluster: &Cluster, inquiry: &Inquiry<'a>) -> Option<Res
     if controllers.is_empty() || !ready(|pool| pool.is_broker).is_empty() {
         return inquiry.members(access::to_cluster(name, namespace, inquiry));
     }
-    let each =
-        controllers.iter().map(|node| access::to_port(name, namespace, &node.pod, names::CONTROL_PLANE_PORT, inquiry));
-    let all = each.reduce(|all, one| Access { address: format!("{all},{one}"), ..all })?;
+    let all = access::to_controllers(name, namespace, controllers.iter().map(|node| node.pod.as_str()), inquiry)?;
     let Answer::Members(answer) = inquiry.answer(Question::Quorum(all))? else { return None };
     Some(answer.as_ref().map_err(String::as_str))
 }

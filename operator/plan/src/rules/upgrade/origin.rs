@@ -6,12 +6,17 @@
 //!
 //! The origin of a template is recorded on the pool's ConfigMap, because a StatefulSet can be recreated at any time.
 
+use std::collections::BTreeMap;
+
+use ottla_model::view::Pod;
 use ottla_model::{fingerprint, names};
 use ottla_vocabulary::Timestamp;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::model::{Cluster, Pool};
 use crate::release::Release;
+use crate::render::{self, Changes};
 use crate::settings::Settings;
 use crate::world::World;
 
@@ -36,12 +41,24 @@ pub(crate) struct Origin {
     /// The time before which ready pods are not restarted for this template.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) restart_after: Option<i64>,
+    /// The changes since each earlier revision that pods had when this one was written. The same write replaces the
+    /// configuration that they could be derived from.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    since: BTreeMap<String, Changes>,
+}
+
+impl Origin {
+    /// Returns the changes between a pod's template and this one, as far as they are known.
+    pub(crate) fn missed_by(&self, pod: Pod<'_>) -> Changes {
+        pod.annotation(names::REVISION).and_then(|revision| self.since.get(revision)).cloned().unwrap_or_default()
+    }
 }
 
 /// Returns the origin of a template, including whether its pods must wait for their turn.
 pub(crate) fn decide(
     cluster: &Cluster,
     pool: &Pool,
+    template: &Value,
     rendered: &str,
     world: &World,
     settings: &Settings,
@@ -55,11 +72,9 @@ pub(crate) fn decide(
         operator: fingerprint::of_text(&format!("{settings:?}")),
         asked_for: cluster.asked_for.clone(),
         restart_after: None,
+        since: BTreeMap::new(),
     };
-    let config = world.pool_config(&cluster.name, &pool.name);
-    let Some(config) = config.filter(|config| config.has_our_labels(&cluster.name)) else { return origin };
-    let last = config.annotation(names::ORIGIN).and_then(|text| serde_json::from_str::<Origin>(text).ok());
-    let Some(last) = last else { return origin };
+    let Some(last) = recorded(&cluster.name, pool, world) else { return origin };
     let turn = || {
         let place = fingerprint::number(&cluster.owner.uid) % u128::from(SPREAD_MS);
         now.0 + i64::try_from(place).unwrap_or(0)
@@ -74,5 +89,26 @@ pub(crate) fn decide(
         true => last.restart_after,
         false => is_by_operator.then(turn),
     };
+    origin.since = last.since;
+    if last.revision != origin.revision {
+        let is_in_use = |revision: &str| world.pods().any(|(_, pod)| pod.annotation(names::REVISION) == Some(revision));
+        origin.since.retain(|revision, _| *revision != origin.revision && is_in_use(revision));
+        origin.since.insert(last.revision, Changes::default());
+        let latest = render::changes(cluster, pool, template, world);
+        for changes in origin.since.values_mut() {
+            changes.keys.extend(latest.keys.iter().cloned());
+            changes.fields.extend(latest.fields.iter().cloned());
+        }
+    }
     origin
+}
+
+/// Returns the changes that a pod has missed, as far as they are known.
+pub(crate) fn missed_by(pod: Pod<'_>, cluster: &str, pool: &Pool, world: &World) -> Changes {
+    recorded(cluster, pool, world).map(|origin| origin.missed_by(pod)).unwrap_or_default()
+}
+
+fn recorded(cluster: &str, pool: &Pool, world: &World) -> Option<Origin> {
+    let config = world.pool_config(cluster, &pool.name).filter(|config| config.has_our_labels(cluster))?;
+    serde_json::from_str(config.annotation(names::ORIGIN)?).ok()
 }

@@ -20,6 +20,7 @@ fn certificates_are_renewed_and_nothing_else_changes() {
         let mut right = with(&pooled(), "/clusterCa", json!({"certificateExpirationPolicy": policy}));
         right.spec.json_mut()["kafka"]["listeners"] =
             json!([{"name": "outer", "port": 9094, "type": "nodeport", "tls": true}]);
+        annotate(&mut right, TRUST_SECONDS, "0");
         let mut namespace = Namespace::default();
         namespace.converge(&mut right, &mut pools);
         let mut kafka = refused(&right);

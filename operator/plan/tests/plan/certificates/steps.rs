@@ -5,8 +5,6 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::support::users::{Cluster, user};
 
-const CLIENTS_KEY: &str = "my-cluster-clients-ca";
-const CLIENTS_CERTIFICATE: &str = "my-cluster-clients-ca-cert";
 const RENEW: &str = "strimzi.io/force-renew";
 const REPLACE: &str = "strimzi.io/force-replace";
 
@@ -19,7 +17,11 @@ fn cluster() -> (Namespace, Kafka, [KafkaNodePool; 2]) {
     kafka.spec.json_mut()["entityOperator"] = json!({"userOperator": {}});
     let mut pools = [pool("brokers", 2, &json!(["broker"])), pool("voters", 1, &json!(["controller"]))];
     let mut namespace = Namespace::default();
-    // The steps of the budget would only multiply the states.
+    annotate(&mut kafka, TRUST_SECONDS, "0");
+    // The steps of the budget and of the CAs' copy would only multiply the states.
+    for field in ["clusterCa", "clientsCa"] {
+        kafka.spec.json_mut()[field] = json!({"generateSecretOwnerReference": true});
+    }
     namespace.settings.disruption_budgets = false;
     namespace.converge(&mut kafka, &mut pools);
     namespace.stale = namespace.keystores.keys().cloned().collect();

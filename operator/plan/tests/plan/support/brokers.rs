@@ -1,6 +1,7 @@
 //! The simulated Kafka nodes: their settings, partitions, log directories and quorum.
 
 use ottla_model::view::{Meta, Pod};
+use ottla_plan::question::{Figures, Health};
 use ottla_plan::users::PasswordChange;
 
 use super::*;
@@ -138,6 +139,17 @@ impl Namespace {
     pub(super) fn assignments(&self) -> Assignments {
         let (partitions, leaderless) = (self.partitions.clone(), self.leaderless.clone());
         Assignments { partitions, moving: self.moving.keys().cloned().collect(), leaderless }
+    }
+
+    pub(super) fn health(&self) -> Health {
+        let (None, Some(&quorum_leader)) = (&self.silence, self.voters.keys().next()) else { return Health::Unknown };
+        if self.lacks_quorum_leader {
+            return Health::NoQuorumLeader;
+        }
+        let lacking = self.partitions.iter().filter(|partition| partition.in_sync.len() < partition.replicas.len());
+        let offline = self.partitions.iter().filter(|partition| self.leaderless.contains(&partition.name));
+        let offline = offline.map(|partition| (partition.name.clone(), partition.replicas.clone())).collect();
+        Health::Known(Figures { quorum_leader, offline, under_replicated: lacking.count() })
     }
 
     pub(super) fn members(&self) -> Members {

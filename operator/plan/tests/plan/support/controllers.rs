@@ -7,6 +7,12 @@ use super::*;
 impl Namespace {
     /// Runs the Kubernetes controllers to completion. Pods become ready.
     pub fn settle(&mut self) {
+        self.run_controllers();
+        self.take_part();
+    }
+
+    /// Runs the Kubernetes controllers to completion, and leaves the brokers as they are.
+    pub fn run_controllers(&mut self) {
         let sets: Vec<(String, Value)> =
             self.world.of_kind(ObjectKind::StatefulSet).map(|(name, body)| (name.to_owned(), body.clone())).collect();
         for (name, mut set) in sets {
@@ -42,7 +48,6 @@ impl Namespace {
             self.world.insert(Object { key: ObjectKind::StatefulSet.named(name), body: set });
         }
         self.give_addresses();
-        self.take_part();
     }
 
     /// Creates a pod and its claims. Returns false if the existing pod lacks one of the claims.

@@ -163,6 +163,8 @@ pub struct Namespace {
     pub has_static_quorum: bool,
     /// The metadata version that the brokers report.
     pub metadata_version: Option<&'static str>,
+    /// Whether the brokers report that they reach no active controller.
+    pub lacks_quorum_leader: bool,
     /// Controllers that are cut off from the others.
     pub lagging: BTreeSet<NodeId>,
     /// The uids of the pods of removed voters, with the number of passes until they rejoin.
@@ -183,6 +185,10 @@ impl Namespace {
     /// Plans for this world, answering all questions.
     pub fn plan(&self, kafka: &Kafka, pools: &[KafkaNodePool]) -> Plan {
         let mut world = self.world.clone();
+        // Nearly every plan asks this, so answering at once saves a round.
+        if let Some(access) = ottla_plan::Access::for_health(&world, kafka.name(), kafka.namespace()) {
+            world.learn(Question::Health(access), Answer::Health(self.health()));
+        }
         for _ in 0..ROUNDS_MAX {
             let plan = plan_kafka(kafka, pools, &world, &self.settings, self.now());
             if plan.questions.is_empty() {
@@ -211,6 +217,7 @@ impl Namespace {
             Question::Assignments(_) => Answer::Assignments(self.silence.clone().map_or(Ok(self.assignments()), Err)),
             Question::Members(_) => Answer::Members(self.silence.clone().map_or_else(|| Ok(self.members()), Err)),
             Question::Quorum(_) => Answer::Members(Ok(self.members())),
+            Question::Health(_) => Answer::Health(self.health()),
             Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::rules::metrics::check_rules(text)),
             Question::DefaultQuotas(_) => {
                 Answer::DefaultQuotas(self.silence.clone().map_or(Ok(self.default_quotas.clone()), Err))
@@ -360,11 +367,15 @@ pub fn report(kafka: &mut Kafka, pools: &mut [KafkaNodePool], plan: &Plan) {
     }
 }
 
-/// Returns the individual messages of a status' conditions. Skips the kstatus conditions, which repeat `NotReady`.
+/// Returns the individual messages of a status' conditions. Skips those that repeat `NotReady`.
 pub fn messages(status: &Value) -> Vec<String> {
     let conditions = status["conditions"].as_array().into_iter().flatten();
-    let conditions =
-        conditions.filter(|condition| condition["type"] != "Stalled" && condition["type"] != "Reconciling");
+    let is_repeated = status["conditions"][0]["type"] == "NotReady";
+    let conditions = conditions.filter(|condition| match condition["type"].as_str() {
+        Some("Stalled" | "Reconciling") => false,
+        Some("Ready") => !is_repeated,
+        _ => true,
+    });
     let messages = conditions.filter_map(|condition| condition["message"].as_str());
     messages.flat_map(|message| message.split("; ")).map(str::to_owned).collect()
 }

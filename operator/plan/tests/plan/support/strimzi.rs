@@ -86,6 +86,7 @@ impl Strimzi {
         }
         match key.kind {
             ObjectKind::ConfigMap | ObjectKind::Secret if is_of_pool => {}
+            ObjectKind::Secret if key.name == names::retained_authorities("my-cluster") => {}
             ObjectKind::Pod => {
                 let lines = self.namespace.files[&key.name].iter().map(|(key, value)| format!("{key}={value}"));
                 let text = format!("{}\ncontroller.quorum.voters={VOTERS}", Vec::from_iter(lines).join("\n"));

@@ -9,18 +9,21 @@ use ottla_wire::delete_topics_response::DeletableTopicResult;
 use ottla_wire::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult};
 use ottla_wire::frame::response_frame;
 use ottla_wire::incremental_alter_configs_response::AlterConfigsResourceResponse;
+use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_wire::list_partition_reassignments_response::{OngoingPartitionReassignment, OngoingTopicReassignment};
-use ottla_wire::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
+use ottla_wire::metadata_response::{MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic};
 use ottla_wire::{
     ApiKey, CreateTopicsRequest, CreateTopicsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
-    DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse, ListPartitionReassignmentsResponse, Message, MetadataRequest, MetadataResponse,
-    Reader, RequestHeader,
+    DescribeClusterResponse, DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode,
+    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ListPartitionReassignmentsResponse, Message, MetadataRequest, MetadataResponse, Reader, RequestHeader,
 };
 
 use crate::fake_broker::{Answers, FakeBroker, api_versions};
 
-const KEYS: [ApiKey; 6] = [
+const KEYS: [ApiKey; 8] = [
+    ApiKey::DescribeCluster,
+    ApiKey::ListOffsets,
     ApiKey::Metadata,
     ApiKey::DescribeConfigs,
     ApiKey::IncrementalAlterConfigs,
@@ -47,10 +50,16 @@ pub(super) struct State {
     pub(super) moving: [Option<&'static str>; 2],
     /// The number of further Metadata responses that know no topic, as from a broker that lags behind the controller.
     pub(super) outdated_responses: usize,
+    /// The port that it advertises. Without one, no partition has a leader that can be asked.
+    pub(super) port: Option<i32>,
+    /// The topics without records.
+    pub(super) empty: BTreeSet<String>,
+    /// The number of partitions that each topic has besides its first.
+    pub(super) more_partitions: usize,
     created: u8,
 }
 
-/// A topic of one partition.
+/// A topic.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Topic {
     pub(super) id: Uuid,
@@ -71,6 +80,11 @@ impl Answers for State {
                 version,
                 correlation,
             ),
+            ApiKey::DescribeCluster => response_frame(&DescribeClusterResponse::default(), version, correlation),
+            ApiKey::ListOffsets => {
+                let request = ListOffsetsRequest::read(&mut reader, version).unwrap();
+                response_frame(&self.first_records(&request), version, correlation)
+            }
             ApiKey::ListPartitionReassignments => response_frame(&self.reassignments(), version, correlation),
             ApiKey::DescribeConfigs => {
                 let request = DescribeConfigsRequest::read(&mut reader, version).unwrap();
@@ -158,7 +172,17 @@ impl State {
         };
         let topics = names.into_iter().map(|name| self.describe(name)).collect();
         self.outdated_responses = self.outdated_responses.saturating_sub(1);
-        MetadataResponse { topics, ..Default::default() }
+        let broker = |port| MetadataResponseBroker { node_id: 0, host: "127.0.0.1".into(), port, rack: None };
+        MetadataResponse { topics, brokers: self.port.into_iter().map(broker).collect(), ..Default::default() }
+    }
+
+    fn first_records(&self, request: &ListOffsetsRequest<'_>) -> ListOffsetsResponse<'static> {
+        let topics = request.topics.iter().map(|topic| {
+            let offset = if self.empty.contains(&*topic.name) { -1 } else { 0 };
+            let partition = ListOffsetsPartitionResponse { offset, timestamp: offset, ..Default::default() };
+            ListOffsetsTopicResponse { name: topic.name.into_owned().into(), partitions: vec![partition].into() }
+        });
+        ListOffsetsResponse { topics: topics.collect(), ..Default::default() }
     }
 
     fn reassignments(&self) -> ListPartitionReassignmentsResponse<'static> {
@@ -174,8 +198,12 @@ impl State {
             let error_code = ErrorCode::UnknownTopicOrPartition.into();
             return MetadataResponseTopic { name: Some(name.into()), error_code, ..Default::default() };
         };
-        let partition = MetadataResponsePartition { replica_nodes: vec![0].into(), ..Default::default() };
-        let partitions = vec![partition].into();
+        let partition = |partition_index| MetadataResponsePartition {
+            partition_index,
+            replica_nodes: vec![0].into(),
+            ..Default::default()
+        };
+        let partitions = (0..).take(1 + self.more_partitions).map(partition).collect();
         MetadataResponseTopic { name: Some(name.into()), topic_id: topic.id, partitions, ..Default::default() }
     }
 
@@ -184,11 +212,13 @@ impl State {
         if name.is_empty() {
             return DescribeConfigsResult::default();
         }
-        let config = self.topics[&name].config.iter().map(|(key, value)| DescribeConfigsResourceResult {
-            name: key.clone().into(),
-            value: Some(value.clone().into()),
-            config_source: 1,
-            ..Default::default()
+        let config = self.topics.get(&name).into_iter().flat_map(|topic| &topic.config).map(|(key, value)| {
+            DescribeConfigsResourceResult {
+                name: key.clone().into(),
+                value: Some(value.clone().into()),
+                config_source: 1,
+                ..Default::default()
+            }
         });
         DescribeConfigsResult {
             resource_name: name.into(),

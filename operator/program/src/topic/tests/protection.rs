@@ -9,7 +9,6 @@ use super::*;
 async fn a_protected_topic_is_released_with_an_event_and_each_deletion_names_its_resource() {
     let server = Server::start().await;
     let broker = Broker::start().await;
-    server.state().fixed.insert("POST events".to_owned(), json!({"metadata": {}}));
     broker.state().create("by-hand", names::keys([(DELETION_PROTECTION_KEY, "true")]));
     let specs = [
         ("by-hand", json!({})),
@@ -27,7 +26,8 @@ async fn a_protected_topic_is_released_with_an_event_and_each_deletion_names_its
         server.until(|state| entries(state) == 1).await;
     })
     .await;
-    assert_eq!(server.state().count("POST events"), 2);
+    let reasons = Vec::from_iter(server.state().published.iter().map(|event| event["reason"].clone()));
+    assert_eq!(reasons, ["TopicProtected", "TopicsDeleted", "TopicProtected"]);
     let state = broker.state();
     assert_eq!(Vec::from_iter(state.topics.keys()), ["by-hand", "declared", "later"]);
     let senders = |api: ApiKey| Vec::from_iter(state.senders[&api.key()].iter().cloned());

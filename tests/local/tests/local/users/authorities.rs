@@ -10,7 +10,7 @@ use ottla_test_local::local::{TIMEOUT, wait};
 const CLUSTER: &str = "
 apiVersion: kafka.strimzi.io/v1
 kind: Kafka
-metadata: {name: my-cluster}
+metadata: {name: my-cluster, annotations: {ottla.io/ca-trust-seconds: '0'}}
 spec:
   kafka:
     listeners: [{name: tls, port: 9093, type: internal, tls: true, authentication: {type: tls}}]

@@ -144,11 +144,15 @@ fn add_sources(list: &mut List) {
     }
 }
 
-/// Adds the fields and variants of the types that `status`, `why`, `check` and `adopt` print, with serde's attributes.
+/// Adds the fields and variants of the types that `status`, `why`, `check`, `diff` and `adopt` print, with serde's attributes.
 fn add_serialized(list: &mut List) {
-    for (file, text) in
-        sources::shipped(&["cli/src", "console/advice/src/report.rs", "operator/local/src/manifests/remark.rs"])
-    {
+    let files = [
+        "cli/src",
+        "console/advice/src/report.rs",
+        "operator/local/src/manifests/remark.rs",
+        "operator/plan/src/forecast.rs",
+    ];
+    for (file, text) in sources::shipped(&files) {
         for item in text.split("#[derive(").skip(1).filter(|item| item.lines().next().unwrap().contains("Serialize")) {
             let (head, body) = item.split_once(" {\n").unwrap();
             let name = format!("{}: {}", super::owner(&file), head.rsplit(' ').next().unwrap());
