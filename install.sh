@@ -11,7 +11,7 @@ usage() {
   cat <<'EOF'
 Usage: install.sh [OPTIONS] [SOURCE]
 
-Checks a release's archive for this machine, and installs the program `ottla`.
+Checks a release's archive for this machine, and installs the program `ottla`, also as the plugin `kubectl ottla`.
 
 SOURCE is a folder or an https:// address with the release's files, or a registry as oci://HOST/PATH. The default is
 this script's folder if that holds the release, then OTTLA_REGISTRY, then the registry of this script's release.
@@ -146,6 +146,7 @@ install_program() {
   chmod -- 755 "$draft"
   installed=$("$draft" --version) || fail "the program does not run in $to; nothing was installed"
   mv -f -- "$draft" "$to/ottla"
+  ln -sfn -- ottla "$to/kubectl-ottla" || echo "warning: cannot link $to/kubectl-ottla, which 'kubectl ottla' needs" >&2
   printf 'Installed %s in %s\n' "$installed" "$to"
   case :$PATH: in *:"$to":*) ;; *) echo 'Add that folder to your PATH.' ;; esac
 }

@@ -18,10 +18,11 @@ use ottla_plan::binding::ClientListener;
 use ottla_plan::topics::topic_name;
 
 use crate::address::{self, Address};
+use crate::contexts::route::{self, Route};
 use crate::contexts::{choice, store};
-use crate::login;
 use crate::overrides::{self, Override};
 use crate::print::one_line;
+use crate::{login, plugin};
 
 /// Reads the view of the clusters in a folder.
 ///
@@ -70,6 +71,9 @@ impl Target {
         let (properties, source) = self.properties()?;
         let (named, settings) = login::read(properties, &source)?;
         self.check_unambiguous(!named.is_empty())?;
+        if let Some(route) = self.route()? {
+            return route.connection(named, settings);
+        }
         let addresses = match self.addresses(named.iter().map(String::as_str), settings.tls.is_some())? {
             addresses if !addresses.is_empty() => addresses,
             _ => {
@@ -87,13 +91,46 @@ impl Target {
         Ok((addresses, settings))
     }
 
+    /// Like [`Target::connection`], for a command that has chosen the Kafka itself. Options that name brokers still count.
+    ///
+    /// # Errors
+    /// See [`Target::connection`].
+    pub(crate) fn connection_to(&self, state: &Path, kafka: &Kafka) -> Result<(Vec<String>, Settings)> {
+        if !self.is_explicit() {
+            return operator_connection(state, kafka);
+        }
+        if !plugin::is_running() || self.context.is_some() || self.names_cluster() {
+            return self.connection(state, "");
+        }
+        let store::Context { name, properties } = plugin::context_of(kafka)?;
+        let route = Route::read(&properties).expect("the plugin has a route");
+        let (named, settings) = login::read(self.overridden(&properties)?, &name)?;
+        route.connection(named, settings)
+    }
+
     /// Returns the context that the command uses. Options that name a cluster never get one, so that its credentials go
     /// only to its own addresses.
     ///
     /// # Errors
     /// See [`choice::choose`].
     pub(crate) fn context(&self) -> Result<Option<store::Context>> {
-        choice::choose(self.context.as_deref(), self.names_cluster())
+        if !plugin::is_running() {
+            return choice::choose(self.context.as_deref(), self.names_cluster());
+        }
+        ensure!(
+            self.context.is_none() && !self.names_cluster(),
+            "the plugin finds its cluster by --context, --namespace and --kafka; to name brokers, a local cluster, a \
+             properties file or a saved context, run ottla without kubectl"
+        );
+        plugin::context().map(Some)
+    }
+
+    /// Returns the route to the cluster, if it is reached through the port forwarding of Kubernetes.
+    ///
+    /// # Errors
+    /// See [`Target::context`].
+    pub(crate) fn route(&self) -> Result<Option<Route>> {
+        Ok(self.context()?.and_then(|context| Route::read(&context.properties)))
     }
 
     /// Returns the properties of the context or of `--command-config` with `-X` laid over them, and their source for
@@ -103,9 +140,8 @@ impl Target {
     /// If they cannot be read, or `-X` contradicts them.
     pub(crate) fn properties(&self) -> Result<(Properties, String)> {
         let (properties, source) = match self.context()? {
-            Some(store::Context { name, mut properties }) => {
-                overrides::apply(&self.overrides, &mut properties)?;
-                (properties, Some(format!("context {name}")))
+            Some(store::Context { name, properties }) => {
+                (self.overridden(&properties)?, Some(format!("context {name}")))
             }
             None => {
                 let file = self.command_config.as_deref();
@@ -114,6 +150,13 @@ impl Target {
         };
         let sources: Vec<String> = source.into_iter().chain(self.overrides.first().map(|_| "-X".to_owned())).collect();
         Ok((properties, sources.join(" with ")))
+    }
+
+    /// Returns the properties of a context without its route, and with `-X` laid over them.
+    fn overridden(&self, properties: &Properties) -> Result<Properties> {
+        let mut properties = properties.iter().filter(|(key, _)| !key.starts_with(route::PREFIX)).collect();
+        overrides::apply(&self.overrides, &mut properties)?;
+        Ok(properties)
     }
 
     fn names_cluster(&self) -> bool {
@@ -147,8 +190,13 @@ impl Target {
 
     /// Returns whether a cluster is chosen by its address, by client properties or by a context.
     pub(crate) fn is_explicit(&self) -> bool {
-        let has_context = self.context.is_some() || (choice::is_implied() && !self.is_named());
+        let has_context = plugin::is_running() || self.context.is_some() || (choice::is_implied() && !self.is_named());
         has_context || !self.bootstrap_server.is_empty() || self.command_config.is_some() || !self.overrides.is_empty()
+    }
+
+    /// Returns the value of `--cluster`.
+    pub(crate) fn local_name(&self) -> Option<&str> {
+        self.cluster.as_deref()
     }
 
     /// Returns whether `--cluster` is given.
@@ -338,7 +386,8 @@ pub(crate) fn warnings(view: &View) -> Vec<String> {
         .collect()
 }
 
-fn warnings_of<R: Resource>(resource: &R) -> Vec<String> {
+/// Returns the warnings of one resource.
+pub(crate) fn warnings_of<R: Resource>(resource: &R) -> Vec<String> {
     let conditions = resource.conditions();
     let warnings = conditions.iter().filter(|condition| condition.kind() == "Warning");
     let texts = warnings.filter_map(Condition::message);

@@ -20,6 +20,7 @@ use tracing_subscriber::filter::LevelFilter;
 use crate::clusters::{self, Target};
 use crate::help::Examples;
 use crate::print::{print_error, print_line};
+use crate::{plugin, services};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Open the console of the clusters that `ottla up` runs here", "ottla console"),
@@ -70,17 +71,23 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
                 open_browser(address);
             }
         };
-        return forward::run(namespace.as_deref(), arguments.port.unwrap_or_else(usual_port), open);
+        return forward::run(
+            namespace.as_deref().or(plugin::namespace()),
+            arguments.port.unwrap_or_else(usual_port),
+            open,
+        );
     }
     let is_local = !arguments.target.is_explicit();
     let names = if is_local { local_names(state, arguments)? } else { Vec::new() };
-    let keys = Keys::new(properties(state, arguments)?);
+    let tunneled = arguments.target.route()?.map(|_| arguments.target.connection(state, "")).transpose()?;
+    let (brokers, resolver) = tunneled.map(|(brokers, settings)| (brokers.join(","), settings.resolver)).unzip();
+    let keys = Keys::new(properties(state, arguments, brokers)?);
     let log = tracing_subscriber::fmt().with_max_level(LevelFilter::WARN).with_writer(std::io::stderr);
     log.with_ansi(false).with_target(false).without_time().init();
     program::raise_file_limit();
     let runtime = program::runtime().context("start the runtime")?;
     let served = runtime.block_on(Box::pin(async {
-        let mode = Mode { finds_clusters: is_local, needs_key: true, resolver: None };
+        let mode = Mode { finds_clusters: is_local, needs_key: true, resolver: resolver.flatten() };
         let (console, socket) = Console::open(&keys, mode, program::stop_on_signal(false)?)?;
         print_line(&console.address_with_key(KeyUse::Always));
         print_error(
@@ -119,8 +126,8 @@ fn local_names(state: &Path, Arguments { target, registry, connect, .. }: &Argum
     Ok(named.map(|kafka| clusters::full_name(&view, kafka).replace('/', "_")).collect())
 }
 
-/// Returns the configuration that `ottla-console` would need.
-fn properties(state: &Path, arguments: &Arguments) -> Result<Properties> {
+/// Returns the configuration that `ottla-console` would need. `brokers` replaces the bootstrap addresses.
+fn properties(state: &Path, arguments: &Arguments, brokers: Option<String>) -> Result<Properties> {
     let Arguments { port, read_only, registry, connect, target, .. } = arguments;
     let mut all = Properties::new();
     all.set("connectors.editable", arguments.edit_connectors.to_string());
@@ -130,6 +137,9 @@ fn properties(state: &Path, arguments: &Arguments) -> Result<Properties> {
         return Ok(all);
     }
     let mut client = target.client_properties(state)?;
+    if let Some(route) = target.route()? {
+        services::kubernetes::add_to_console(&route, &mut client);
+    }
     if target.context()?.is_some() {
         // The logins of a context go only to its own URLs.
         let is_replaced = |key: &str| {
@@ -140,6 +150,9 @@ fn properties(state: &Path, arguments: &Arguments) -> Result<Properties> {
     }
     let name = name_of(client.get("bootstrap.servers").unwrap_or_default());
     all.set("clusters", &name);
+    if let Some(brokers) = brokers {
+        client.set("bootstrap.servers", brokers);
+    }
     let mut set = |key: &str, value: &str| all.set(format!("cluster.{name}.{key}"), value);
     for (key, value) in client.iter().filter(|(key, _)| !ottla_config::providers::is_declaration(key)) {
         set(&format!("{}{key}", if Services::honors(key) { "" } else { "kafka." }), value);

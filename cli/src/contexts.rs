@@ -3,7 +3,8 @@
 pub(crate) mod choice;
 mod clients;
 mod create;
-mod kubernetes;
+pub(crate) mod kubernetes;
+pub(crate) mod route;
 pub(crate) mod store;
 
 use std::path::Path;
@@ -95,6 +96,9 @@ pub(crate) fn run(state: &Path, Arguments { action, output }: &Arguments) -> Res
         Action::ClientConfig { name, client } => {
             let context = store.read(&name.clone().map_or_else(current, Ok)?)?;
             let settings = client.settings(&store, &context)?;
+            if route::Route::read(&context.properties).is_some() {
+                print_error("note: other clients can reach these brokers only from inside Kubernetes");
+            }
             let text = match output.is_json() {
                 true => format!("{:#}", settings.iter().collect::<Value>()),
                 false => client.file(&settings)?,

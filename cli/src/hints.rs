@@ -6,6 +6,7 @@ use ottla_client::error::OtherProtocol;
 use ottla_client::{ClientError, ErrorCode};
 
 use crate::print::one_line;
+use crate::{plugin, tunnels};
 
 /// Returns an error with its causes. A broker's message may quote a value, whose line breaks must not pose as our lines.
 pub(crate) fn message(error: &anyhow::Error) -> String {
@@ -25,6 +26,15 @@ fn of_client(error: &ClientError) -> Option<&'static str> {
     Some(match error {
         ClientError::Partition { reason, .. } | ClientError::MustAbort(reason) => return of_client(reason),
         ClientError::Refused { request, code, .. } => return of_code(request, *code),
+        // A tunnel opens even if nothing listens in the pod, and then closes each connection.
+        ClientError::Unreachable { error, .. } | ClientError::Broken { error, .. }
+            if tunnels::are_used() && error.kind() != ErrorKind::InvalidData =>
+        {
+            if error.kind() == ErrorKind::PermissionDenied {
+                return None;
+            }
+            "the broker may be down or starting; `kubectl get pods` in the Kafka's namespace shows its pod"
+        }
         ClientError::Unreachable { error, .. }
             if [ErrorKind::InvalidData, ErrorKind::UnexpectedEof, ErrorKind::ConnectionReset]
                 .contains(&error.kind()) =>
@@ -50,6 +60,9 @@ fn of_client(error: &ClientError) -> Option<&'static str> {
             "if this listener asks for TLS or a login, give its settings with --command-config FILE"
         }
         ClientError::Timeout { .. } => "a change may have been made all the same; look before you repeat it",
+        ClientError::Login { .. } if plugin::is_running() => {
+            "check that the KafkaUser is ready, or name another one with --kafka-user NAME"
+        }
         ClientError::Login { .. } => {
             "check the mechanism, the user and the password in the context, --command-config or -X"
         }
@@ -83,9 +96,12 @@ fn of_code(request: &str, code: ErrorCode) -> Option<&'static str> {
         Code::TopicAuthorizationFailed
         | Code::GroupAuthorizationFailed
         | Code::ClusterAuthorizationFailed
-        | Code::TransactionalIdAuthorizationFailed => {
-            "grant the right in the user's KafkaUser or ACLs, or log in as another user with --command-config FILE"
-        }
+        | Code::TransactionalIdAuthorizationFailed => match plugin::is_running() {
+            true => "grant the right in the KafkaUser, or name another one with --kafka-user NAME",
+            false => {
+                "grant the right in the user's KafkaUser or ACLs, or log in as another user with --command-config FILE"
+            }
+        },
         _ => return None,
     })
 }

@@ -4,14 +4,38 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use ottla_model::names;
-use ottla_plan::Settings;
+use ottla_model::view::Meta;
+use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::settings::Variables;
+use ottla_plan::{Settings, World};
 use serde_json::{Value, json};
 
-/// kubectl with the user's current context.
+use crate::plugin;
+
+/// kubectl with the user's current context, or with that of `kubectl ottla --context`.
 pub(crate) struct Kubectl<'a> {
     pub(crate) namespace: &'a str,
+}
+
+/// Returns kubectl without a command.
+pub(crate) fn command() -> Command {
+    let mut kubectl = Command::new("kubectl");
+    kubectl.args(plugin::kubectl_options());
+    kubectl
+}
+
+/// Returns the name of kubectl's current context. There is none in a pod.
+pub(crate) fn current_context() -> Option<String> {
+    let output = command().args(["config", "current-context"]).output().ok().filter(|it| it.status.success())?;
+    Some(String::from_utf8(output.stdout).ok()?.trim().to_owned()).filter(|name| !name.is_empty())
+}
+
+/// Returns kubectl's unambiguous name of a kind.
+pub(crate) fn resource(kind: ObjectKind) -> String {
+    match kind.api_version().split_once('/') {
+        Some((group, _)) => format!("{}.{group}", kind.plural()),
+        None => kind.plural().to_owned(),
+    }
 }
 
 impl Kubectl<'_> {
@@ -33,6 +57,18 @@ impl Kubectl<'_> {
     /// Returns the objects of a list.
     pub(crate) fn list(&self, arguments: &[&str]) -> Result<Vec<Value>> {
         Ok(self.get(arguments)?["items"].as_array().cloned().unwrap_or_default())
+    }
+
+    /// Lists the objects with the label of a Kafka, as the operator does before it plans. Only Strimzi defines pod sets.
+    pub(crate) fn world(&self, cluster: &str, with_pod_sets: bool) -> Result<World> {
+        let is_listed =
+            |kind: &ObjectKind| !kind.is_asked_for() && (with_pod_sets || *kind != ObjectKind::StrimziPodSet);
+        let kinds = Vec::from_iter(ObjectKind::ALL.into_iter().filter(is_listed).map(resource));
+        let listed = self.list(&[&kinds.join(","), &format!("--selector={}={cluster}", names::CLUSTER)])?;
+        let mut world = World::partial();
+        let listed = listed.into_iter().filter(|body| !Meta::of(body).is_of_other_kind());
+        listed.filter_map(Object::observed).for_each(|object| world.insert(object));
+        Ok(world)
     }
 
     /// Writes objects in order. `verb` is `create` or `apply`.
@@ -57,7 +93,10 @@ impl Kubectl<'_> {
         let operators = self.list(&["deployments", "--all-namespaces", &selector])?;
         let variable = |name: &str| {
             let variables = operators.first()?["spec"]["template"]["spec"]["containers"][0]["env"].as_array()?;
-            variables.iter().find(|variable| variable["name"] == name)?["value"].as_str().map(str::to_owned)
+            let variable = variables.iter().find(|variable| variable["name"] == name)?;
+            let is_namespace = variable["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.namespace";
+            let value = if is_namespace { &operators[0]["metadata"]["namespace"] } else { &variable["value"] };
+            value.as_str().map(str::to_owned)
         };
         Ok(Settings {
             image: variable("OTTLA_BROKER_IMAGE").unwrap_or_default(),
@@ -67,7 +106,7 @@ impl Kubectl<'_> {
     }
 
     fn feed(&self, arguments: &[&str], input: &str) -> Result<String> {
-        let mut kubectl = Command::new("kubectl");
+        let mut kubectl = command();
         kubectl.args(["--namespace", self.namespace]).args(arguments).stdout(Stdio::piped());
         // A login plugin may ask a question.
         kubectl.stdin(if input.is_empty() { Stdio::inherit() } else { Stdio::piped() });

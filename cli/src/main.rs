@@ -3,7 +3,7 @@
 //!
 //! This file parses the command line; each command has its own module. `ottla-local` supervises the clusters, and each
 //! node is this same executable, run as `ottla broker`. Workers and HTTP servers are started as `ottla connect`,
-//! `ottla bridge` and `ottla registry`.
+//! `ottla bridge` and `ottla registry`. Under the name `kubectl-ottla`, it is a [`plugin`] of kubectl.
 
 mod acls;
 mod address;
@@ -20,6 +20,7 @@ mod console;
 mod consume;
 mod contexts;
 mod delimiter;
+mod diff;
 mod down;
 mod dump_log;
 mod features;
@@ -38,6 +39,7 @@ mod output;
 mod overrides;
 mod owners;
 mod perf;
+mod plugin;
 mod print;
 mod produce;
 mod quorum;
@@ -54,6 +56,7 @@ mod status;
 mod tokens;
 mod topics;
 mod transactions;
+mod tunnels;
 mod units;
 mod up;
 mod users;
@@ -106,6 +109,8 @@ enum Command {
     Init(init::Arguments),
     /// Say what the operator would refuse or ignore in manifests, without a cluster.
     Check(check::Arguments),
+    /// Say what applying manifests would restart, move and delete. Exits with 3 if something is lost or refused, and with 4 if something is unchecked.
+    Diff(diff::Arguments),
     /// Say how a cluster is doing and what to do; list the local clusters, nodes, topics and connectors.
     Status(status::Arguments),
     /// Say why a consumer group is behind.
@@ -242,6 +247,10 @@ fn main() -> ExitCode {
         Command::Delete(arguments) => up::change::delete(&state, &arguments),
         Command::Init(arguments) => init::run(&arguments),
         Command::Check(arguments) => check::run(&arguments),
+        Command::Diff(arguments) => match diff::run(&state, &arguments) {
+            Ok(status) => return status,
+            Err(error) => Err(error),
+        },
         Command::Status(arguments) => status::run(&state, &arguments),
         Command::Why(arguments) => why::run(&state, &arguments),
         Command::Audit(arguments) => audit::run(&state, &arguments),
@@ -298,11 +307,17 @@ fn main() -> ExitCode {
 /// Parses the command line, in our syntax or that of another tool. Returns the `--state` folder and the command.
 /// Exits on a usage error or a request for help.
 fn parse() -> (PathBuf, Command) {
-    let matches = habits::parse(&mut program(), scripts::command_line()).unwrap_or_else(|error| error.exit());
+    let (mut program, words) = match plugin::is_running() {
+        true => (plugin::program(&program()), std::env::args_os().collect()),
+        false => (program(), scripts::command_line()),
+    };
+    let matches = habits::parse(&mut program, words).unwrap_or_else(|error| error.exit());
     let Arguments { command } = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let state = state::folder(&matches);
-    // Kafka's scripts have no current context, and all their lines must reach the same cluster.
-    if !scripts::is_running() {
+    if plugin::is_running() {
+        plugin::prepare(&program, &matches);
+    } else if !scripts::is_running() {
+        // Kafka's scripts have no current context, and all their lines must reach the same cluster.
         contexts::choice::prepare(&state, &matches);
     }
     (state, command)
@@ -313,6 +328,7 @@ fn program() -> clap::Command {
     state::with_option(Arguments::command()).mut_subcommands(|command| {
         let examples = match command.get_name() {
             "check" => check::EXAMPLES,
+            "diff" => diff::EXAMPLES,
             "status" => status::EXAMPLES,
             "why" => why::EXAMPLES,
             "audit" => audit::EXAMPLES,
@@ -365,11 +381,15 @@ mod tests {
     #[test]
     fn the_definition_of_the_command_line_is_consistent() {
         super::program().debug_assert();
+        super::plugin::program(&super::program()).debug_assert();
     }
 
     #[test]
     fn the_command_lines_in_the_pages_parse() {
         pages::check_commands("ottla", parse).unwrap();
+        let mut plugin = super::plugin::program(&super::program());
+        plugin.build();
+        pages::check_commands("kubectl ottla", |words| plugin.clone().try_get_matches_from(words).map(drop)).unwrap();
     }
 
     #[test]

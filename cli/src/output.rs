@@ -11,7 +11,7 @@ pub(crate) use ottla_advice::count;
 use ottla_vocabulary::NodeId;
 use serde_json::{Value, json};
 
-use crate::print::{one_line, print_error, print_line};
+use crate::print::{one_line, print_advice, print_error, print_line};
 
 /// The option that chooses the format.
 #[derive(Clone, Copy, Debug, Args)]
@@ -53,7 +53,10 @@ impl Output {
 
     /// Prints the findings about a cluster or a group.
     pub(crate) fn report(self, report: &ottla_advice::Report) {
-        print_line(&if self.is_json() { format!("{:#}", json!(report)) } else { report.to_string() });
+        match self.format {
+            Format::Json => print_line(&format!("{:#}", json!(report))),
+            Format::Text => print_advice(&report.to_string()),
+        }
     }
 
     /// Reports a change that was made: as a sentence, or as one line of JSON.

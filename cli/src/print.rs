@@ -8,6 +8,8 @@ use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail};
 
+use crate::plugin::respell;
+
 /// The first error of a write to standard output, as on a full disk.
 static WRITE_ERROR: OnceLock<String> = OnceLock::new();
 
@@ -35,7 +37,12 @@ pub(crate) fn check_written() -> Result<()> {
 
 /// Prints an error or a progress message to standard error.
 pub(crate) fn print_error(text: &str) {
-    let _ = writeln!(std::io::stderr(), "{}", escaped(text));
+    let _ = writeln!(std::io::stderr(), "{}", escaped(&respell(text)));
+}
+
+/// Prints a text that may recommend commands to standard output.
+pub(crate) fn print_advice(text: &str) {
+    print_line(&respell(text));
 }
 
 /// Asks a question that defaults to no. Returns `None` if there is no person to ask.

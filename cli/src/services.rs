@@ -3,6 +3,7 @@
 //! A URL on the command line comes first, then the settings of the chosen cluster, then the servers of `ottla up`. A
 //! stored login never goes to a URL from the command line.
 
+pub(crate) mod kubernetes;
 pub(crate) mod local;
 pub(crate) mod owners;
 
@@ -16,6 +17,7 @@ use ottla_config::Properties;
 use ottla_console_cluster::services::{Registry, RestApi, RestError, Services};
 
 use crate::clusters::Target;
+use crate::contexts::route::Route;
 
 const REGISTRY: &str = "Schema registry";
 const CONNECT: &str = "Kafka Connect";
@@ -97,9 +99,10 @@ impl RegistryOptions {
             cert: self.registry_cert.as_deref(),
             key: self.registry_key.as_deref(),
         };
-        let keys = given.keys("schema registry", || match stored(target)? {
-            Some(properties) => Ok(registry_in(&properties)),
-            None => local::registries(state, target),
+        let keys = given.reachable("schema registry", target, |route| match (stored(target)?, route) {
+            (Some(client), Some(route)) if registry_in(&client).is_empty() => kubernetes::registries(route, &client),
+            (Some(client), _) => Ok(registry_in(&client)),
+            (None, _) => local::registries(state, target),
         })?;
         let properties: Properties = keys.iter().map(|(key, value)| (format!("registry.{key}"), value)).collect();
         Ok(Services::read(&properties)?.registry.expect("the keys have a URL"))
@@ -121,9 +124,10 @@ impl ConnectOptions {
             cert: self.connect_cert.as_deref(),
             key: self.connect_key.as_deref(),
         };
-        let keys = given.keys("Connect cluster", || match stored(target)? {
-            Some(properties) => Ok(connects_in(&properties)),
-            None => local::connects(state, target),
+        let keys = given.reachable("Connect cluster", target, |route| match (stored(target)?, route) {
+            (Some(client), Some(route)) if connects_in(&client).is_empty() => kubernetes::connects(route),
+            (Some(client), _) => Ok(connects_in(&client)),
+            (None, _) => local::connects(state, target),
         })?;
         let mut properties: Properties = keys.iter().map(|(key, value)| (format!("connect.*.{key}"), value)).collect();
         properties.set("connect", "*");
@@ -156,6 +160,24 @@ pub(crate) fn read_input_at_most(file: &Path, bytes_max: u64) -> Result<String> 
 }
 
 impl Given<'_> {
+    /// Like [`Given::keys`], with a tunnel if the cluster needs them. A URL on the command line is used as it is.
+    fn reachable(
+        &self,
+        noun: &str,
+        target: &Target,
+        known: impl FnOnce(Option<&Route>) -> Result<Known>,
+    ) -> Result<Properties> {
+        let mut route = None;
+        let mut keys = self.keys(noun, || {
+            route = target.route()?;
+            known(route.as_ref())
+        })?;
+        if let Some(route) = &route {
+            kubernetes::forward(route, &mut keys)?;
+        }
+        Ok(keys)
+    }
+
     /// Returns the keys of the chosen service, with the options laid over them.
     fn keys(&self, noun: &str, known: impl FnOnce() -> Result<Known>) -> Result<Properties> {
         let option = self.option;
@@ -182,7 +204,7 @@ impl Given<'_> {
         let named: Vec<_> = known.iter().filter(|(name, _)| self.place.is_none_or(|place| place == name)).collect();
         match named.as_slice() {
             [(_, keys)] if keys.contains("url") => Ok(keys.clone()),
-            [(name, _)] => bail!("the {noun} {name} has no URL; for a local one, `ottla status` says why"),
+            [(name, _)] => bail!("the {noun} {name} has no URL; its status says why"),
             [] if known.is_empty() => {
                 bail!("no {noun} is known for this cluster\nhint: give {option} http://HOST:PORT")
             }

@@ -24,7 +24,8 @@ use serde_json::{Value, json};
 use crate::clusters::{self, Resource, Target, addresses, listeners, place_of, readiness};
 use crate::help::Examples;
 use crate::output::Output;
-use crate::print::{one_line, print_line};
+use crate::plugin;
+use crate::print::{one_line, print_advice, print_line};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Show how the cluster is doing", "ottla status"),
@@ -55,6 +56,8 @@ struct Advice {
     report: Report,
     /// `None` for a cluster with fewer than two racks.
     zone_costs: Option<Estimate>,
+    /// The warnings of its Kafka, unless they are printed with those of other resources.
+    warnings: Vec<String>,
 }
 
 /// Prints the status of the cluster at an address, or of the clusters in a folder or on Kubernetes.
@@ -64,11 +67,13 @@ struct Advice {
 pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let Arguments { kubernetes, zone_price, target, output } = arguments;
     if let Some(namespace) = kubernetes {
-        return kubernetes::run(namespace.as_deref(), *output);
+        return kubernetes::run(namespace.as_deref().or(plugin::namespace()), *output);
+    }
+    if plugin::is_running() {
+        return run_as_plugin(state, arguments);
     }
     if target.is_explicit() {
-        let advice = Advice::new(&observe(target.connection(state, "")?)?, *zone_price);
-        print_line(&if output.is_json() { format!("{:#}", advice.json()) } else { advice.to_string() });
+        Advice::new(&observe(target.connection(state, "")?)?, *zone_price).print(*output);
         return Ok(());
     }
     let view = clusters::view(state)?;
@@ -85,27 +90,55 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     }
     print_line(&text(&view, is_running));
     for kafka in kafkas.filter(|_| is_running) {
-        // The advice quotes the conditions, which quote the manifest.
-        let mut kafka = kafka.clone();
-        KafkaStatus::edit(kafka.status.json_mut(), |status| {
-            for condition in status.conditions.iter_mut().flatten() {
-                condition.message = condition.message().map(|message| one_line(message).into_owned());
-            }
-        });
+        let kafka = with_escaped_conditions(kafka);
         let advice = Advice::new(&observe_local(state, &kafka, true), *zone_price);
         print_line(&format!("\n{}: {advice}", clusters::full_name(&view, &kafka)));
     }
     Ok(())
 }
 
+/// Prints the advice with the operator's conditions. If the brokers cannot be asked, those may say why.
+fn run_as_plugin(state: &Path, Arguments { zone_price, target, output, .. }: &Arguments) -> Result<()> {
+    let kafka = plugin::kafka()?;
+    let (mut observation, outcome) = match target.connection(state, "").and_then(observe) {
+        Ok(observation) => (observation, Ok(())),
+        Err(error) => (unknown(format!("{error:#}")), Err(error)),
+    };
+    observation.facts.operator = conditions(with_escaped_conditions(kafka).status.json());
+    Advice { warnings: clusters::warnings_of(kafka), ..Advice::new(&observation, *zone_price) }.print(*output);
+    outcome
+}
+
+/// Returns a Kafka whose conditions can be printed. The advice quotes them, and they quote the manifest.
+fn with_escaped_conditions(kafka: &Kafka) -> Kafka {
+    let mut kafka = kafka.clone();
+    KafkaStatus::edit(kafka.status.json_mut(), |status| {
+        for condition in status.conditions.iter_mut().flatten() {
+            condition.message = condition.message().map(|message| one_line(message).into_owned());
+        }
+    });
+    kafka
+}
+
 impl Advice {
     fn new(Observation { facts, traffic, settings }: &Observation, price: Option<Price>) -> Advice {
-        Advice { report: inspect_cluster(facts, now()), zone_costs: estimate(facts, traffic, *settings, price) }
+        let zone_costs = estimate(facts, traffic, *settings, price);
+        Advice { report: inspect_cluster(facts, now()), zone_costs, warnings: Vec::new() }
+    }
+
+    fn print(&self, output: Output) {
+        match output.is_json() {
+            true => print_line(&format!("{:#}", self.json())),
+            false => print_advice(&self.to_string()),
+        }
     }
 
     fn json(&self) -> Value {
         let mut report = json!(self.report);
         report["zoneCosts"] = json!(self.zone_costs);
+        if !self.warnings.is_empty() {
+            report["warnings"] = json!(self.warnings);
+        }
         report
     }
 }
@@ -113,22 +146,27 @@ impl Advice {
 impl fmt::Display for Advice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.report)?;
+        self.warnings.iter().try_for_each(|warning| write!(f, "\n\n{warning}"))?;
         self.zone_costs.iter().try_for_each(|costs| write!(f, "\n\n{costs}"))
     }
 }
 
 fn observe((addresses, settings): (Vec<String>, Settings)) -> Result<Observation> {
-    let settings = Settings { timeout: TIMEOUT, ..settings };
+    // The first request to each broker also waits for its tunnel.
+    let timeout = if settings.resolver.is_some() { 2 * TIMEOUT } else { TIMEOUT };
+    let settings = Settings { timeout, ..settings };
     let observing = async { Observer::connect(&addresses, settings).await?.observe_cluster().await };
     Ok(clusters::runtime()?.block_on(Box::pin(observing))?)
 }
 
+/// Returns the observation of a cluster whose brokers cannot be asked.
+fn unknown(reason: String) -> Observation {
+    let facts = ClusterFacts { gaps: vec![gap("the brokers", reason)], ..ClusterFacts::default() };
+    Observation { facts, ..Observation::default() }
+}
+
 /// Observes a local cluster. If its brokers do not answer, the operator may know why.
 fn observe_local(state: &Path, kafka: &Kafka, is_running: bool) -> Observation {
-    let unknown = |error: String| Observation {
-        facts: ClusterFacts { gaps: vec![gap("the brokers", error)], ..ClusterFacts::default() },
-        ..Observation::default()
-    };
     if !is_running {
         return unknown("the cluster is stopped".to_owned());
     }
@@ -174,7 +212,7 @@ fn text(view: &View, is_running: bool) -> String {
         let topics = view.topics.iter().map(|topic| {
             [
                 topic.name().to_owned(),
-                cell(topic.spec.partitions),
+                cell(topic.status.partitions.or(topic.spec.partitions)),
                 cell(topic.spec.replicas),
                 of_run(readiness(topic).0),
             ]

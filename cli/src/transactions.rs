@@ -195,7 +195,7 @@ async fn find_hanging(admin: &mut Admin, options: &FindHanging, output: Output) 
     for ((topic, partition), producer) in &hanging {
         let start = producer.transaction_start.expect("the transaction is open");
         output.remark(&format!(
-            "to abort: ottla transactions abort {topic} --partition {partition} --start-offset {start}"
+            "to abort: `ottla transactions abort {topic} --partition {partition} --start-offset {start}`"
         ));
     }
     Ok(())

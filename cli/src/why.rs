@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::clusters::{self, Target};
 use crate::help::Examples;
 use crate::output::Output;
-use crate::print::print_line;
+use crate::print::{print_advice, print_line};
 use crate::values;
 
 pub(crate) const EXAMPLES: Examples = &[
@@ -57,7 +57,7 @@ pub(crate) fn run(state: &Path, Arguments { group, watch, target, output }: &Arg
                 report["lastRebalance"] = json!(last);
                 print_line(&format!("{report:#}"));
             }
-            Some(last) => print_line(&format!("{report}\n\n{last}")),
+            Some(last) => print_advice(&format!("{report}\n\n{last}")),
         }
         Ok(())
     }))

@@ -7,7 +7,6 @@ use ottla_connect_plan::adoption::{Candidate, KINDS, kafka_of};
 use ottla_connect_plan::callers;
 use ottla_crds::Kind;
 use ottla_crds::raw::{Kafka, KafkaConnector, KafkaNodePool, WorkerResource};
-use ottla_model::view::Meta;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::adoption::{self, ADOPT, ADOPT_TIERED, Change, Preview};
 use ottla_plan::question::ROUNDS_MAX;
@@ -18,7 +17,7 @@ use serde_json::{Value, json};
 
 use super::definitions::Installed;
 use super::{differences, segments};
-use crate::kubectl::Kubectl;
+use crate::kubectl::{Kubectl, resource};
 use crate::output::{Output, Table, count};
 
 /// Prints the changes and the findings, and fails if one is an obstacle.
@@ -114,11 +113,7 @@ fn preview(kubectl: &Kubectl<'_>, name: &str, settings: &Settings) -> Result<(Ka
         kafka.with_context(|| format!("there is no Kafka {namespace}/{name}; `kubectl get kafka -A` lists all"))?;
     let pools = kubectl.list(&["kafkanodepools.kafka.strimzi.io", &selector])?;
     let pools: Vec<KafkaNodePool> = serde_json::from_value(pools.into())?;
-    let kinds = Vec::from_iter(ObjectKind::ALL.into_iter().filter(|kind| !kind.is_asked_for()).map(resource));
-    let listed = kubectl.list(&[&kinds.join(","), &selector]).context("list Strimzi's objects")?;
-    let mut world = World::partial();
-    let listed = listed.into_iter().filter(|body| !Meta::of(body).is_of_other_kind());
-    listed.filter_map(Object::observed).for_each(|object| world.insert(object));
+    let mut world = kubectl.world(name, true).context("list Strimzi's objects")?;
     let now = Timestamp(UNIX_EPOCH.elapsed()?.as_millis().try_into()?);
     for _ in 0..ROUNDS_MAX {
         let preview = adoption::preview(&kafka, &pools, &world, settings, now);
@@ -170,12 +165,4 @@ fn obstacle(follower: &WorkerResource) -> Result<Option<String>> {
     let connectors = if is_connect { list("kafkaconnectors.kafka.strimzi.io")? } else { Vec::new() };
     let connectors: Vec<KafkaConnector> = serde_json::from_value(connectors.into())?;
     Ok(Candidate { resource: follower, world: &world, connectors: &connectors, is_java: is_connect }.obstacle())
-}
-
-/// Returns kubectl's unambiguous name of a kind.
-fn resource(kind: ObjectKind) -> String {
-    match kind.api_version().split_once('/') {
-        Some((group, _)) => format!("{}.{group}", kind.plural()),
-        None => kind.plural().to_owned(),
-    }
 }

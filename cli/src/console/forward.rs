@@ -3,7 +3,7 @@
 //! kubectl is used rather than a client of our own, because it has the user's login plugins.
 
 use std::io::{BufRead, BufReader};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use anyhow::{Context, Result, bail, ensure};
 
@@ -15,7 +15,7 @@ use crate::print::{print_error, print_line};
 /// If there is not exactly one console, or kubectl fails.
 pub(super) fn run(namespace: Option<&str>, port: u16, on_ready: impl FnOnce(&str)) -> Result<()> {
     let (namespace, scheme) = find(namespace)?;
-    let mut kubectl = Command::new("kubectl");
+    let mut kubectl = crate::kubectl::command();
     kubectl.args(["port-forward", "--namespace", &namespace, "--address=127.0.0.1", "service/ottla-console"]);
     let mut kubectl = kubectl.arg(format!("{port}:8080")).stdout(Stdio::piped()).spawn().context("run kubectl")?;
     let lines = BufReader::new(kubectl.stdout.take().expect("standard output is piped")).lines();
@@ -39,7 +39,7 @@ pub(super) fn run(namespace: Option<&str>, port: u16, on_ready: impl FnOnce(&str
 fn find(namespace: Option<&str>) -> Result<(String, String)> {
     let scope = namespace.map_or("--all-namespaces".to_owned(), |namespace| format!("--namespace={namespace}"));
     let format = r#"--output=jsonpath={range .items[*]}{.metadata.namespace} {.spec.ports[0].name}{"\n"}{end}"#;
-    let mut kubectl = Command::new("kubectl");
+    let mut kubectl = crate::kubectl::command();
     kubectl.args(["get", "services", "--field-selector=metadata.name=ottla-console", &scope, format]);
     let output = kubectl.stdin(Stdio::inherit()).stderr(Stdio::inherit()).output().context("run kubectl")?;
     ensure!(

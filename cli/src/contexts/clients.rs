@@ -45,7 +45,7 @@ impl Client {
 }
 
 fn java(stored: &Properties, settings: &Settings) -> Result<Properties> {
-    let is_ours = |key: &str| matches!(key.split('.').next(), Some("registry" | "connect"));
+    let is_ours = |key: &str| matches!(key.split('.').next(), Some("registry" | "connect" | "kubernetes"));
     let mut all: Properties = stored.iter().filter(|(key, _)| !is_ours(key)).collect();
     // `-X user` names the module for SCRAM, whatever the mechanism.
     if let Some(login) = settings.login.as_ref().filter(|login| login.mechanism == SaslMechanism::Plain) {

@@ -49,7 +49,7 @@ pub(crate) struct Arguments {
     /// The name of the KafkaMirrorMaker2.
     #[arg(long, default_value = "migration", value_parser = parse_name)]
     name: String,
-    /// The name of the new cluster's Kafka resource [default: that of the local cluster, or my-cluster].
+    /// The name of the new cluster's Kafka resource [default: that of the cluster, if it is known, or my-cluster].
     #[arg(long, value_name = "NAME")]
     kafka: Option<String>,
     /// Where the mirror reaches the new cluster, with the same kind of login [default: where this command does].

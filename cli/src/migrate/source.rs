@@ -30,6 +30,7 @@ pub(super) struct NewRegistry {
 }
 
 /// The address of a registry, and the credentials for it.
+#[derive(Default)]
 pub(super) struct RegistryAccess {
     pub(super) url: String,
     pub(super) user_info: Option<String>,
@@ -37,6 +38,8 @@ pub(super) struct RegistryAccess {
     pub(super) local: Option<RegistryApi>,
     /// The trusted CAs, as PEM text.
     pub(super) certificates: Option<String>,
+    /// The way of this process to a registry on Kubernetes, which belongs in no manifest either.
+    pub(super) tunneled: Option<Box<RegistryAccess>>,
 }
 
 /// Connects to the cluster that a Java client's properties file describes.
@@ -78,12 +81,16 @@ impl NewRegistry {
         default_url: Option<&str>,
     ) -> Result<Option<RegistryAccess>> {
         let given = self.registry.as_deref();
-        let stored = RegistryAccess::read(&target.properties()?.0)?;
-        let stored = stored.filter(|stored| given.is_none_or(|url| url == stored.url));
+        let (properties, _) = target.properties()?;
+        let stored = RegistryAccess::read(&properties)?.filter(|stored| given.is_none_or(|url| url == stored.url));
         let url = given.or(default_url).filter(|url| !url.is_empty());
-        let named =
-            |url: &str| RegistryAccess { url: url.to_owned(), user_info: None, local: None, certificates: None };
-        let Some(access) = stored.or_else(|| url.map(named)) else { return Ok(None) };
+        let named = |url: &str| RegistryAccess { url: url.to_owned(), ..RegistryAccess::default() };
+        let Some(mut access) = stored.or_else(|| url.map(named)) else { return Ok(None) };
+        if let Some(route) = target.route()?
+            && let Some(keys) = services::kubernetes::registry_at(&route, &properties, &access.url)?
+        {
+            access.tunneled = RegistryAccess::read(&keys)?.map(Box::new);
+        }
         Ok(Some(RegistryAccess { local: services::local::registry_at(state, &access.url)?, ..access }))
     }
 }
@@ -103,11 +110,14 @@ impl RegistryAccess {
         };
         let login = keys.get("username").zip(keys.get("password"));
         let user_info = login.map(|(user, password)| format!("{user}:{password}"));
-        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, local: None, certificates }))
+        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, certificates, ..RegistryAccess::default() }))
     }
 
     /// Returns a client. Nothing is contacted yet.
     pub(super) fn open(&self) -> Result<Registry> {
+        if let Some(tunneled) = &self.tunneled {
+            return tunneled.open();
+        }
         let login =
             self.user_info.clone().or_else(|| Some(format!("operator:{}", self.local.as_ref()?.token.as_ref()?)));
         let authorities = match &self.local {

@@ -22,6 +22,7 @@ mod habits;
 mod local;
 mod migrate;
 mod migrate_plan;
+mod plugin;
 mod reassign;
 mod records;
 mod released;

@@ -119,7 +119,7 @@ async fn a_hanging_transaction_is_found_and_aborted_by_the_command_that_is_sugge
     assert!(notes.next().unwrap().unwrap().starts_with("waiting for the end of the transaction"));
     assert_eq!(shell.cells("ottla transactions find-hanging", "producerId transactionStartOffset"), "4711 1");
     shell.fails("ottla transactions abort a --partition 0 --start-offset 0", "no open transaction starts at offset 0");
-    shell.run(&shell.run("ottla transactions find-hanging 2>&1 | sed -n 's/^to abort: //p'"));
+    shell.run(&shell.run("ottla transactions find-hanging 2>&1 | sed -n 's/^to abort: //p' | tr -d '`'"));
     assert_eq!(reader.wait_with_output().unwrap().stdout, b"after\n");
     assert_eq!(shell.run(&format!("{COMMITTED} -n 2")), "before\nafter\n");
     assert_eq!(shell.cells("ottla transactions find-hanging", "topic"), "");

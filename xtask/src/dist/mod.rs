@@ -181,6 +181,7 @@ impl Release {
         let contents = self.parts.join(&name);
         empty(&contents)?;
         copy(&ottla.path, &contents.join("ottla"))?;
+        std::os::unix::fs::symlink("ottla", contents.join("kubectl-ottla")).context("link kubectl-ottla")?;
         for (from, to) in [
             ("LICENSE", "LICENSE"),
             ("xtask/src/dist/contents.md", "README.md"),

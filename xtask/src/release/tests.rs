@@ -100,6 +100,7 @@ fn the_installer_takes_the_signed_archive_for_its_machine_or_changes_nothing() {
         rehearsal.install(arguments).unwrap();
         assert_eq!(installed(), expected, "{arguments:?}");
     }
+    assert_eq!(fs::read_link(rehearsal.path(".local/bin/kubectl-ottla")).unwrap().as_os_str(), "ottla");
     run_on("Darwin arm64");
     assert_refused(rehearsal.install(&[]), "got Darwin arm64");
     run_on("Linux aarch64");

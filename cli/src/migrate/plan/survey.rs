@@ -208,7 +208,8 @@ async fn size(admin: &mut Admin, topics: &BTreeSet<&str>) -> Option<u64> {
 
 async fn observe_new(state: &Path, arguments: &Arguments, admin: &mut Admin) -> Result<NewCluster> {
     let (kafka, mut properties) = if arguments.target.is_explicit() {
-        ("my-cluster".to_owned(), arguments.target.client_properties(state)?)
+        let kafka = arguments.target.route()?.map_or("my-cluster".to_owned(), |route| route.kafka);
+        (kafka, arguments.target.client_properties(state)?)
     } else {
         // This command uses the operator's listener, which is closed to the mirror.
         let view = clusters::view(state)?;

@@ -108,8 +108,7 @@ fn the_manifests_for_every_login_are_valid_and_have_no_secret() {
         survey.registries = Some(["old", "new"].map(|host| RegistryAccess {
             url: format!("https://{host}.invalid"),
             user_info: Some("a:hunter2".to_owned()),
-            local: None,
-            certificates: None,
+            ..RegistryAccess::default()
         }));
         let (resources, findings) = planned(&survey, options);
         let yaml = resources.iter().map(ottla_yaml::write).collect::<Vec<_>>().join("---\n");

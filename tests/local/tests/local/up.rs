@@ -3,8 +3,11 @@
 
 mod advice;
 mod changes;
+mod forecast;
 mod habits;
 mod healing;
+mod histories;
+mod outages;
 mod pools;
 mod trash;
 

@@ -1,0 +1,88 @@
+//! Finds the registries and the Connect workers of a Kafka on Kubernetes, and reaches them through tunnels.
+
+use anyhow::{Context, Result};
+use ottla_administration::rest::split_url;
+use ottla_client::Resolver;
+use ottla_config::Properties;
+use ottla_model::names;
+use serde_json::Value;
+
+use super::{Known, connects_in, registry_in};
+use crate::contexts::route::Route;
+use crate::print::print_error;
+use crate::{clusters, login};
+
+/// Returns the registries of the Kafka. They take the passwords of its users, and their certificates are from its CA.
+pub(super) fn registries(route: &Route, client: &Properties) -> Result<Known> {
+    let selector = format!("--selector={}={}", names::CLUSTER, route.kafka);
+    let mut known = Vec::from_iter(route.list(&["schemaregistries.ottla.io", &selector])?.iter().map(service));
+    let (_, settings) = login::read(client.clone(), "the KafkaUser")?;
+    for (_, keys) in &mut known {
+        if let Some(login) = &settings.login {
+            keys.set("username", &login.user);
+            keys.set("password", login.password.reveal());
+        }
+        let trusted = client.iter().filter(|(key, _)| key.starts_with("ssl.truststore."));
+        trusted.for_each(|(key, value)| keys.set(key, value));
+    }
+    Ok(known)
+}
+
+/// Returns the KafkaConnects in the Kafka's namespace whose workers connect to it.
+pub(super) fn connects(route: &Route) -> Result<Known> {
+    let services = format!("{}-kafka-", route.kafka);
+    let is_client = |one: &&Value| one["spec"]["bootstrapServers"].as_str().is_some_and(|it| it.starts_with(&services));
+    Ok(route.list(&["kafkaconnects.kafka.strimzi.io"])?.iter().filter(is_client).map(service).collect())
+}
+
+/// Adds the Kafka's registry and workers to the settings of a console, unless those name some. A service that cannot be
+/// reached is left out, because the console is most needed during an incident.
+pub(crate) fn add_to_console(route: &Route, client: &mut Properties) {
+    let reachable = |known: Result<Known>| {
+        let note = |error: &anyhow::Error| print_error(&format!("note: the console lacks a service: {error:#}"));
+        let mut known = known.inspect_err(note).unwrap_or_default();
+        known.retain_mut(|(_, keys)| keys.contains("url") && forward(route, keys).inspect_err(note).is_ok());
+        known
+    };
+    if registry_in(client).is_empty()
+        && let Some((_, keys)) = reachable(registries(route, client)).first()
+    {
+        keys.iter().for_each(|(key, value)| client.set(format!("registry.{key}"), value));
+    }
+    if connects_in(client).is_empty() {
+        let workers = reachable(connects(route));
+        for (name, keys) in &workers {
+            keys.iter().for_each(|(key, value)| client.set(format!("connect.{name}.{key}"), value));
+        }
+        if !workers.is_empty() {
+            client.set("connect", Vec::from_iter(workers.into_iter().map(|(name, _)| name)).join(","));
+        }
+    }
+}
+
+/// Returns the keys that reach the Kafka's registry with this URL through a tunnel, or `None` if it has no such registry.
+pub(crate) fn registry_at(route: &Route, client: &Properties, url: &str) -> Result<Option<Properties>> {
+    let mut all = registries(route, client)?.into_iter().map(|(_, keys)| keys);
+    let Some(mut keys) = all.find(|keys| keys.get("url") == Some(url.trim_end_matches('/'))) else { return Ok(None) };
+    forward(route, &mut keys)?;
+    Ok(Some(keys.iter().map(|(key, value)| (format!("registry.{key}"), value)).collect()))
+}
+
+/// Points the URL of a Service in the Kafka's namespace to a tunnel. The operator's certificates are valid for loopback too.
+pub(super) fn forward(route: &Route, keys: &mut Properties) -> Result<()> {
+    let Some((origin, path)) = keys.get("url").and_then(|url| split_url(url.trim())) else { return Ok(()) };
+    let (address, tunnels) = (origin.authority(), route.tunnels.clone());
+    // The caller may be inside a runtime, which cannot wait for another one.
+    let opening = std::thread::spawn(move || -> Result<_> {
+        clusters::runtime()?.block_on(tunnels.resolve(&address)).with_context(|| format!("connect to {address}"))
+    });
+    if let Some(entrance) = opening.join().expect("opening a tunnel does not panic")? {
+        keys.set("url", format!("{}://{entrance}{path}", if origin.is_tls { "https" } else { "http" }));
+    }
+    Ok(())
+}
+
+fn service(resource: &Value) -> (String, Properties) {
+    let keys = resource["status"]["url"].as_str().map(|url| ("url", url)).into_iter().collect();
+    (resource["metadata"]["name"].as_str().unwrap_or_default().to_owned(), keys)
+}
