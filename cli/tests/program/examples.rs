@@ -6,9 +6,9 @@ use crate::shell::Shell;
 
 /// Ordered so that each command finds what the earlier ones created.
 const COMMANDS: &str = "topics produce consume status why groups configs quotas users contexts transactions reassign balance compare-replicas log-dirs quorum features perf completion";
-/// These are tested in `adopt`, in `check`, in `tests/local`, on Kubernetes, in the console's journeys and in the server's tests.
+/// These are tested in `adopt`, `check` and `plugin`, in `tests/local`, on Kubernetes, in the console's journeys and in the server's tests.
 const TESTED_ELSEWHERE: &str =
-    "adopt up apply delete init check console logs get down broker bridge registry recover help";
+    "adopt up apply delete diff init check console logs get down broker bridge registry recover help";
 
 pub(crate) fn examples(shell: &Shell, command: &str) -> Vec<String> {
     let help = shell.run(&format!("ottla {command} --help"));
