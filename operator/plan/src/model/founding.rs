@@ -25,3 +25,10 @@ pub struct Founding {
     /// The uid of a founder pod that started without the permission to found, and must be replaced.
     pub outdated: Option<String>,
 }
+
+impl Founding {
+    /// Returns whether the nodes will start on a new metadata log.
+    pub fn is_due(&self) -> bool {
+        self.is_allowed || self.must_stop
+    }
+}

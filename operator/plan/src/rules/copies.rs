@@ -54,7 +54,7 @@ pub(crate) fn complete(pass: &Pass<'_>, spec: &mut Spec, findings: &mut Findings
     let mut lines = files.flat_map(|(_, text)| text.lines());
     let has_it = match lines.find_map(|line| line.strip_prefix(MINIMUM)?.strip_prefix('=')) {
         Some(present) => present.parse().is_ok_and(|present: usize| IN_SYNC_MIN <= present),
-        None => spec.founding.is_allowed,
+        None => spec.founding.is_due(),
     };
     if has_it {
         spec.draft.config.insert(MINIMUM.to_owned(), IN_SYNC_MIN.to_string());

@@ -75,9 +75,12 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let config = config.filter(|config| config.has_our_labels(kafka.name()));
     let recorded = config.and_then(|config| record(kafka, config, &present)).or_else(|| inherited.clone());
     let disk = metadata_claim(pool, node).and_then(|name| find(name).0);
-    let is_old = recorded.is_none() && has_old_log(kafka.name(), &founder, &staying, config.is_some(), world);
-    let is_forced = kafka.annotation(names::FOUND_ANEW) == Some("true");
     let pod = world.pod(&founder);
+    // The pods of a cluster that has run keep their volumes, even if its claims were deleted with its record.
+    let is_running = kafka.status.has_been_ready() && pod.is_some_and(has_formatted);
+    let is_old =
+        recorded.is_none() && (is_running || has_old_log(kafka.name(), &founder, &staying, config.is_some(), world));
+    let is_forced = kafka.annotation(names::FOUND_ANEW) == Some("true");
     let has_founded = pod.is_some_and(has_formatted) && !disk.is_some_and(|it| it.is_terminating());
     let founded_on = match &recorded {
         // Other voters have joined and may leave later. The founder is ready, so it has the log too.

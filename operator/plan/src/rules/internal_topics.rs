@@ -210,7 +210,7 @@ fn recorded(topic: &Internal, spec: &Spec, pools: &[&Pool], wanted: usize, world
     let record = |pool: &&Pool| {
         let config = world.pool_config(&spec.name, &pool.name);
         match config {
-            None if spec.founding.is_allowed => wanted,
+            None if spec.founding.is_due() => wanted,
             None => 1,
             Some(config) => {
                 let record = topic.records.iter().find_map(|record| config.annotation(record));

@@ -103,7 +103,7 @@ pub(crate) fn keys_set(cluster: &Cluster, pool: &Pool, world: &World) -> BTreeSe
     let of_cluster = changeable(cluster);
     let mut keys = remembered(cluster, pool, world);
     let is_new = world.pool_config(&cluster.name, &pool.name).is_none();
-    if is_new && !cluster.founding.is_allowed {
+    if is_new && !cluster.founding.is_due() {
         keys.insert(ALWAYS_SET.to_owned()); // the cluster was founded under another configuration
         // Cluster-wide values outlive the pools under which they were set.
         let kinds = [ObjectKind::ConfigMap, ObjectKind::PersistentVolumeClaim];

@@ -72,6 +72,8 @@ fn remove_nodes(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Nodes
     };
     let has_votes = nodes.departing.iter().any(|node| node.is_controller)
         || nodes.pools.iter().any(|pool| pool.is_controller && pool.wanted < pool.nodes.len());
+    let is_founding =
+        founding::isolation::is_unfounded(pass, spec) && leaving.values().all(|pod| *pod != spec.founding.founder);
     let mut reachable = Some(&access);
     let needed = match (inquiry.assignments(access.clone()), inquiry.members(access.clone())) {
         (Some(Ok(assignments)), Some(Ok(members))) => {
@@ -81,8 +83,8 @@ fn remove_nodes(pass: &Pass<'_>, spec: &Spec, findings: &mut Findings) -> (Nodes
         (Some(Err(_)), Some(Ok(members))) if is_forced => {
             Ok(departure(&unknown, members).decide(true, &mut removal, findings))
         }
-        // Before the founding, `leftovers` protects the only claim that can have data.
-        (_, Some(Err(_))) if (is_forced && !has_votes) || founding::isolation::is_unfounded(pass, spec) => {
+        // Before the founding, only a founder can have data. `leftovers` protects that of a deleted pool.
+        (_, Some(Err(_))) if is_founding || (is_forced && !has_votes) => {
             // Unregistering would fail, and delay the pool's other changes, which may be what repairs the brokers.
             reachable = None;
             Ok(BTreeSet::new())

@@ -122,6 +122,12 @@ fn the_seeds_that_have_found_bugs_pass() {
 }
 
 #[test]
+fn a_founder_whose_pool_is_scaled_to_nothing_still_founds_the_cluster() {
+    let steps = [Pass, Apply("dual-old", 0), Apply("dual-new", 1), Pass, Run, Apply("dual-new", 2), Run];
+    check(Commit::of(&[("dual-old", 1)]), &steps);
+}
+
+#[test]
 fn a_pool_that_is_added_during_the_founding_does_not_take_it_over() {
     check(Commit::of(&[("dual-old", 1)]), &[Pass, Apply("dual-new", 1), Pass, Tick, Tick, Run]);
 }

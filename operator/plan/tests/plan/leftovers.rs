@@ -76,6 +76,19 @@ fn a_recreated_kafka_with_an_offline_partition_reports_it_and_is_complete() {
 }
 
 #[test]
+fn a_running_cluster_whose_record_and_claims_are_deleted_is_neither_stopped_nor_founded_anew() {
+    let mut pools = [dual("a", 3)];
+    let (mut namespace, mut kafka) = built_of(&mut pools);
+    namespace.world.remove(&ObjectKind::ConfigMap.named("my-cluster-a-config")).unwrap();
+    for ordinal in 0..3 {
+        let claim = ObjectKind::PersistentVolumeClaim.named(format!("data-my-cluster-a-{ordinal}"));
+        namespace.edit(claim, |body| body["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z"));
+    }
+    let plan = namespace.reconcile(&mut kafka, &mut pools);
+    assert!(!plan.to_string().contains(names::STANDALONE) && namespace.world.pods().count() == 3, "{plan}");
+}
+
+#[test]
 fn a_cluster_beside_claims_without_their_label_gets_another_id() {
     let (mut namespace, old) = built_of(&mut [dual("old", 1)]);
     let mut kafka = recreate(&mut namespace, &old);
@@ -188,4 +201,6 @@ fn no_node_is_removed_while_the_controllers_form_two_quorums() {
         assert!(plan.actions.iter().all(|action| action.target().kind != ObjectKind::StatefulSet), "{plan}");
         kafka.status = plan.status.into();
     }
+    namespace.unsettle("my-cluster-new-0");
+    assert_eq!(state(&namespace.plan(&kafka, &both[1..]).status), "NotReady SeveralQuorums", "one quorum is down");
 }
