@@ -48,17 +48,8 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     let find = |name: String| (world.claim(&name), name);
     let claims: Vec<(Option<Claim<'_>>, String)> = claims.map(find).collect();
     let has_disks = pools.iter().any(has_disk);
-    if has_disks && claims.len() < controllers.len() {
-        let message = "brokers have persistent storage, but the cluster's metadata would be lost with a controller's pod: give \
-                       every controller storage of type persistent-claim";
-        findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message.to_owned());
-    }
     let inherited = inherited(kafka, pools, world);
-    if !has_disks && inherited.as_deref().is_some_and(|record| !record.starts_with(PODS) && record != NO_CLAIM) {
-        let message = "a pool that was deleted keeps the cluster's metadata on claims, and ephemeral nodes cannot take its place: give \
-                       every controller storage of type persistent-claim, or create that pool again";
-        findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message.to_owned());
-    }
+    check_storage(has_disks, claims.len() == controllers.len(), inherited.as_deref(), findings);
     if controllers.len() == 1 && claims.is_empty() && departing(kafka, pools, world).is_empty() {
         // Its metadata is lost with its pod, so a new log cannot conflict with an old one.
         return Founding { is_allowed: true, is_alone: true, founder, ..Founding::default() };
@@ -110,6 +101,20 @@ pub(crate) fn decide(kafka: &Kafka, pools: &mut [Pool], world: &World, findings:
     start_others(kafka.name(), pools, &founder, recorded.is_some() || is_old, world);
     let is_allowed = (founded_on.is_none() && !must_stop) || may_force;
     Founding { is_allowed, must_run_alone, must_stop, founder, founded_on, has_static_voter, ..of_adoption(kafka) }
+}
+
+/// Refuses ephemeral controllers for a cluster whose data outlives their pods.
+fn check_storage(has_disks: bool, have_controllers_disks: bool, inherited: Option<&str>, findings: &mut Findings) {
+    let message = if has_disks && !have_controllers_disks {
+        "brokers have persistent storage, but the cluster's metadata would be lost with a controller's pod: give every \
+         controller storage of type persistent-claim"
+    } else if !has_disks && inherited.is_some_and(|record| !record.starts_with(PODS) && record != NO_CLAIM) {
+        "a pool that was deleted keeps the cluster's metadata on claims, and ephemeral nodes cannot take its place: give \
+         every controller storage of type persistent-claim, or create that pool again"
+    } else {
+        return;
+    };
+    findings.refuse_as(&Subject::Kafka, Reason::InvalidResource, message.to_owned());
 }
 
 /// Warns of [`names::FOUND_ANEW`]. Returns whether it takes effect now, and whether the other nodes of the founder's pool
