@@ -253,7 +253,9 @@ fn restarting(report: &Report<'_>) -> Option<Condition> {
         return Some(condition::holding(RESTARTING, reason.name(), &format!("{}: {why}", pods.join(", "))));
     }
     let last = report.kafka.status.condition(RESTARTING)?;
-    let is_awaited = report.waits.iter().any(|wait| wait.is_outage() && names_pod(last.message(), wait.pod()));
+    let mut awaited = report.waits.iter().filter(|wait| wait.is_outage()).map(Wait::pod);
+    let is_awaited = awaited.any(|pod| names_pod(last.message(), pod))
+        || report.down.iter().any(|pod| names_pod(last.message(), Some(pod)));
     let is_late = restart_deadline(&report.kafka.status).is_none_or(|deadline| deadline <= report.now);
     (is_awaited && !is_late).then(|| last.clone())
 }
@@ -391,7 +393,11 @@ fn unreadiness(report: &Report<'_>) -> Option<Trouble> {
     let of_brokers = report.health.and_then(|health| outage::of_brokers(health, old, &Vec::from_iter(planned)));
     // A serving cluster stays ready during changes. A new cluster becomes ready only when it is complete.
     let is_ready = match is_serving {
-        true => outages.iter().all(|wait| wait.pod().is_some_and(is_planned)),
+        // No wait names a missing pod while its StatefulSet is being changed.
+        true => {
+            outages.iter().all(|wait| wait.pod().is_some_and(is_planned))
+                && report.down.iter().all(|pod| is_planned(pod))
+        }
         false => waits.is_empty() && report.actions.iter().all(|action| action.target().kind.is_optional()),
     };
     if is_ready && of_brokers.is_none() {

@@ -116,6 +116,7 @@ fn the_seeds_that_have_found_bugs_pass() {
         (718, "the founder's claim is deleted while the Kafka is recreated"),
         (795, "the founder's pool is renamed before the founding is recorded"),
         (825, "the founder of a deleted pool formats its disk without the permission"),
+        (1292, "the cluster stays ready while its only pod is missing and its StatefulSet changes"),
     ] {
         play(&History::draw(seed)).unwrap_or_else(|failure| panic!("{bug}:\n{failure}"));
     }
