@@ -17,7 +17,7 @@ use crate::term;
 
 const CERTIFICATE: &str = "ca.crt";
 const KEY: &str = "ca.key";
-/// Not in Strimzi's Secrets: the key that signs until pods and clients trust the certificate of the new one.
+/// The entry with the old key, which keeps signing until pods and clients trust the new CA. Strimzi has no such entry.
 const PREVIOUS_KEY: &str = "ca-previous.key";
 
 /// Which of a cluster's two authorities this is.

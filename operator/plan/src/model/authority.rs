@@ -9,7 +9,7 @@ pub struct Authority {
     pub is_kept: bool,
     /// Whether its Secrets are deleted with the cluster.
     pub is_owned: bool,
-    /// Whether a copy of its Secrets may live as long as the cluster's claims.
+    /// Whether the operator may keep a copy of the CA's Secrets until the cluster's claims are deleted.
     pub is_retained: bool,
     /// The validity of its certificates and of those that it issues.
     pub term: Term,

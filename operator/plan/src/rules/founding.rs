@@ -313,7 +313,7 @@ fn has_old_log(cluster: &str, founder: &str, claims: &[Claim<'_>], is_configured
     claims.iter().any(|claim| match claim.annotation(names::FOUNDED) {
         Some("true") => true,
         Some("false") => false,
-        // The Kafka was deleted before any plan saw this claim, so it may be empty. If it is not, the permission is unused.
+        // The Kafka was deleted before any plan saw this claim, so it may be empty. A formatted disk ignores the permission.
         None if is_founder_alone && claim.has_our_labels(cluster) && claim.annotation(names::NODE_ID).is_none() => {
             false
         }

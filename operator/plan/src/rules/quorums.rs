@@ -72,7 +72,7 @@ pub(crate) fn inspect(pass: &Pass<'_>, spec: &Spec, nodes: &Nodes, findings: &mu
     findings.refuse_as(&Subject::Kafka, Reason::SeveralQuorums, message);
 }
 
-/// Upholds an earlier refusal if it `may_hold`. One pass without it could remove the nodes of a quorum that is only slow to answer.
+/// Repeats an earlier refusal while the split may still exist. One pass without it could remove the nodes of a quorum that is only slow to answer.
 fn keep_refusal(pass: &Pass<'_>, may_hold: bool, findings: &mut Findings) {
     if may_hold && pass.kafka.status.conditions().iter().any(|one| one.reason() == Reason::SeveralQuorums.name()) {
         let message = "the controllers have formed more than one quorum, and some do not answer now: see their logs";

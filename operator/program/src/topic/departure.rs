@@ -52,7 +52,7 @@ pub(super) struct Orphan {
     pub(super) uid: String,
     pub(super) id: TopicId,
     pub(super) topic: String,
-    /// Whether the resource has asked that its topic is not deleted.
+    /// Whether the KafkaTopic has turned on deletion protection.
     pub(super) is_protected: bool,
     /// The resource as it was last seen. It stays compact, because a prune may have thousands.
     pub(super) last: Arc<CompactTopic>,

@@ -23,7 +23,7 @@ use crate::site::Site;
 /// The name, whether clients may fail meanwhile, and the accident with its repair.
 type Accident = (&'static str, bool, fn(&mut Site) -> Result<()>);
 
-/// Those that could leave the cluster broken for the others come last.
+/// The accidents in order. The riskiest come last, so that a failure does not spoil the other results.
 const ACCIDENTS: [Accident; 11] = [
     ("a port that is no number", false, commits::wrong_port),
     ("a rotated password", false, secrets::rotate_password),

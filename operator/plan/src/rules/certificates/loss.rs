@@ -27,7 +27,7 @@ pub(super) const ENTRIES: [&str; 2] = ["ca.key", names::TRUSTSTORE];
 
 /// What a cluster still has of a CA.
 pub(super) struct Remains {
-    /// Whether the cluster is known to have had one.
+    /// Whether the cluster had a CA before. A new cluster has lost nothing.
     pub(super) had_authority: bool,
     /// The certificates of the CA that the nodes trust.
     pub(super) trusted: Vec<Certificate>,
@@ -35,7 +35,7 @@ pub(super) struct Remains {
     generation: u32,
     /// Whether the cluster can serve without a new CA.
     can_wait: bool,
-    /// Whether the Secret of the operator, or of a pool that has run, is lost too.
+    /// Whether the certificates of the operator or of an existing pool are missing as well.
     lacks_certificates: bool,
     /// The certificates of the nodes and of the operator.
     issued: Vec<Certificate>,

@@ -27,7 +27,7 @@ pub(super) struct Nodes {
     processes: BTreeMap<String, Process>,
     /// The leaving brokers that the balancer empties.
     pub(super) draining: BTreeSet<NodeId>,
-    /// Whether clients create a topic and write to it, as soon as they can.
+    /// Whether clients are waiting to create a topic and write to it.
     pub(super) wants_topic: bool,
 }
 

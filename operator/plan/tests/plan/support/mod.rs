@@ -163,7 +163,7 @@ pub struct Namespace {
     pub has_static_quorum: bool,
     /// The metadata version that the brokers report.
     pub metadata_version: Option<&'static str>,
-    /// Whether the brokers report that they reach no active controller.
+    /// Whether the brokers report that the quorum has no leader.
     pub lacks_quorum_leader: bool,
     /// Controllers that are cut off from the others.
     pub lagging: BTreeSet<NodeId>,
