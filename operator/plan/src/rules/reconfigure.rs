@@ -5,6 +5,9 @@
 //! from the wanted ones, the broker is asked for its current values and sent the difference. A dynamic change stays in
 //! the metadata log and would override the configuration file of a later start, so those keys are recorded and checked
 //! after each start. The claims have a copy of the record, for a Kafka that is recreated on them.
+//!
+//! The operator may stop between a change and its annotation, and the spec may be reverted meanwhile. So the annotation
+//! first marks the keys as [`CHANGING`], which makes any later plan ask the broker again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,6 +37,9 @@ pub(crate) type Restarts = BTreeMap<String, BTreeSet<String>>;
 /// The retry interval for brokers that did not answer: short enough for a user who waits for a setting, but not every
 /// pass.
 const SILENCE_MS: i64 = 30_000;
+
+/// The recorded value of a key while it is sent to a broker. It equals no wanted value.
+const CHANGING: &str = "(changing)";
 
 /// The steps that update the settings of running brokers, and the pods that need a restart after all.
 #[derive(Default)]
@@ -169,8 +175,7 @@ pub(crate) fn decide(pass: &Pass<'_>, cluster: &Cluster, findings: &mut Findings
                     let (mut known, others) = found.clone().into_iter().partition(|(key, _)| keys.contains(key));
                     add_undescribed(&keys, &mut known);
                     changes.steps.actions.extend(remove_leftovers(cluster, node, &access, &others));
-                    let started_with = annotated(pod, names::STARTED_WITH).unwrap_or_default();
-                    send_settings(node, &access, &wanted, &started_with, &known, &mut changes);
+                    send_settings(node, pod, &access, &wanted, &known, &mut changes);
                 }
                 Some(Err(why)) => {
                     changes.steps.again_at = Some(Timestamp(pass.now.0 + SILENCE_MS));
@@ -201,22 +206,20 @@ pub(crate) fn is_cordoned(pod: Pod<'_>) -> Option<bool> {
 /// its settings have been checked.
 pub(crate) fn may_be_cordoned(spec: &Spec, pool: &Pool, pod: Pod<'_>, world: &World) -> bool {
     let is_unchecked = in_force(pod).is_some() && annotated(pod, names::CONFIGURED).is_none();
-    is_cordoned(pod) == Some(true) || (is_unchecked && remembered(spec, pool, world).contains(CORDONED))
+    let is_set = |directories: &String| [ALL_DIRECTORIES, CHANGING].contains(&directories.as_str());
+    in_force(pod).is_some_and(|present| present.get(CORDONED).is_some_and(is_set))
+        || (is_unchecked && remembered(spec, pool, world).contains(CORDONED))
 }
 
 /// Cordons a broker of a deleted pool, whose other settings stay as they are.
 fn cordon(cluster: &Cluster, node: &Departing, inquiry: &Inquiry<'_>, changes: &mut Changes) {
     let pod = inquiry.world.pod(&node.pod);
-    let pod = pod.filter(|pod| pod.is_up() && is_cordoned(*pod) == Some(false));
-    let Some(mut wanted) = pod.and_then(in_force) else { return };
+    let Some(pod) = pod.filter(|pod| pod.is_up() && is_cordoned(*pod) == Some(false)) else { return };
+    let mut wanted = in_force(pod).unwrap_or_default();
     wanted.insert(CORDONED.to_owned(), ALL_DIRECTORIES.to_owned());
     let access = access::to_node(&cluster.name, &cluster.namespace, &node.pod, inquiry);
     let settings = [(CORDONED.to_owned(), Some(ALL_DIRECTORIES.to_owned()))].into();
-    let (key, value) = (ObjectKind::Pod.named(&node.pod), Some(text(&wanted)));
-    changes.steps.actions.extend([
-        Action::Configure { pod: node.pod.clone(), access, scope: Scope::Broker(node.id), settings },
-        Action::Annotate { key, annotation: names::CONFIGURED, value },
-    ]);
+    changes.steps.actions.extend(configure((&node.pod, pod), &access, [(Scope::Broker(node.id), settings)], &wanted));
 }
 
 /// Adds the defaults of those `keys` that a broker describes only when they are set.
@@ -253,12 +256,13 @@ fn remove_leftovers(cluster: &Cluster, node: &Node, access: &Access, found: &BTr
 /// Sends a broker the settings that differ from the wanted values.
 fn send_settings(
     node: &Node,
+    pod: Pod<'_>,
     access: &Access,
     wanted: &Settings,
-    started_with: &Settings,
     found: &BTreeMap<String, Setting>,
     changes: &mut Changes,
 ) {
+    let started_with = annotated(pod, names::STARTED_WITH).unwrap_or_default();
     let (mut of_cluster, mut of_broker) = (BTreeMap::new(), BTreeMap::new());
     for (name, setting) in found {
         let Some(row) = row(name) else { continue };
@@ -279,20 +283,31 @@ fn send_settings(
         let change = if is_of_cluster { &mut of_cluster } else { &mut of_broker };
         change.insert(name.clone(), target.map(str::to_owned));
     }
-    let pod = &node.pod;
-    if changes.restarts.contains_key(pod) {
-        return;
+    if !changes.restarts.contains_key(&node.pod) {
+        let scopes = [(Scope::Cluster, of_cluster), (Scope::Broker(node.id), of_broker)];
+        changes.steps.actions.extend(configure((&node.pod, pod), access, scopes, wanted));
     }
-    for (scope, settings) in [(Scope::Cluster, of_cluster), (Scope::Broker(node.id), of_broker)] {
-        if !settings.is_empty() {
-            changes.steps.actions.push(Action::Configure { pod: pod.clone(), access: access.clone(), scope, settings });
-        }
-    }
-    changes.steps.actions.push(Action::Annotate {
-        key: ObjectKind::Pod.named(pod),
+}
+
+/// Returns the actions that send changes to a pod's broker, and record that it then has the `wanted` settings.
+fn configure(
+    (name, pod): (&str, Pod<'_>),
+    access: &Access,
+    scopes: impl IntoIterator<Item = (Scope, BTreeMap<String, Option<String>>)>,
+    wanted: &Settings,
+) -> Vec<Action> {
+    let record = |settings: &Settings| Action::Annotate {
+        key: ObjectKind::Pod.named(name),
         annotation: names::CONFIGURED,
-        value: Some(text(wanted)),
-    });
+        value: Some(text(settings)),
+    };
+    let (present, mut actions) = (in_force(pod).unwrap_or_default(), Vec::new());
+    let mut marked = present.clone();
+    for (scope, settings) in scopes.into_iter().filter(|(_, settings)| !settings.is_empty()) {
+        marked.extend(settings.keys().map(|key| (key.clone(), CHANGING.to_owned())));
+        actions.push(Action::Configure { pod: name.to_owned(), access: access.clone(), scope, settings });
+    }
+    (marked != present).then(|| record(&marked)).into_iter().chain(actions).chain([record(wanted)]).collect()
 }
 
 /// Returns the current settings of a pod's broker, according to its annotations.

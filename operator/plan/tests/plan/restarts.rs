@@ -99,6 +99,19 @@ fn a_value_that_was_set_for_one_broker_does_not_hide_a_changed_setting() {
 }
 
 #[test]
+fn a_setting_that_is_reverted_after_the_operator_was_killed_gets_its_old_value_back() {
+    let (mut killed, kafka) = built(&with(&smallest(), "/kafka/config", json!({"log.retention.ms": 9000})));
+    let plan = killed.plan(&with(&kafka, "/kafka/config", json!({"log.retention.ms": 5})), &[]);
+    for action in &plan.actions {
+        killed.act(action);
+        let mut reverted = killed.clone();
+        reverted.converge(&mut kafka.clone(), &mut []);
+        assert_eq!(value(&reverted, "log.retention.ms").as_deref(), Some("9000"), "killed after {action}");
+    }
+    assert_eq!(value(&killed, "log.retention.ms").as_deref(), Some("5"));
+}
+
+#[test]
 fn a_setting_that_is_removed_together_with_the_last_pool_of_brokers_is_unset() {
     let mut pools = [pool("a", 1, &json!(["broker"])), pool("c", 1, &json!(["controller"]))];
     let (mut namespace, kafka) = built_of(&mut pools);
