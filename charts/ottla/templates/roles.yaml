@@ -168,10 +168,10 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, create, patch, delete]
-  # Every restart is told with its reason.
+  # The operator reports restarts and outages, and reads why a StatefulSet cannot create a pod.
   - apiGroups: [events.k8s.io]
     resources: [events]
-    verbs: [create, patch]
+    verbs: [list, create, patch]
 {{- end }}
 {{- end }}
 {{- if dig "readDefinitions" true .Values.rbac }}

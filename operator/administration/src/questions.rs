@@ -54,6 +54,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         | Question::MachineAddresses(_)
         | Question::MachineNetworks(_)
         | Question::MissingMachine(_)
+        | Question::PodRefusal { .. }
         | Question::MayCreate(_)
         | Question::Connectors
         | Question::Custody { .. }

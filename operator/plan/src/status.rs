@@ -73,8 +73,8 @@ struct Report<'a> {
     joined: BTreeSet<NodeId>,
     /// The pods of those nodes that should run and are not ready.
     down: Vec<&'a str>,
-    /// The pods that are stuck or on a lost machine.
-    faults: BTreeMap<&'a str, Fault>,
+    /// The pods that are stuck, cannot be created or are on a lost machine.
+    faults: BTreeMap<String, Fault>,
     /// The health of the cluster, if a broker was asked.
     health: Option<&'a Health>,
     /// The expiry of each CA that is known.
@@ -411,7 +411,8 @@ fn unreadiness(report: &Report<'_>) -> Option<Trouble> {
     details.extend(of_brokers.as_ref().map(|fault| fault.message.clone()));
     let down = Vec::from_iter(outages.iter().filter_map(|wait| wait.pod()).chain(report.down.iter().copied()));
     let unplanned = down.iter().filter(|pod| !is_planned(pod));
-    let mut causes = Vec::from_iter(unplanned.map(|pod| report.faults.get(pod).map_or(POD_DOWN, |fault| fault.reason)));
+    let mut causes =
+        Vec::from_iter(unplanned.map(|pod| report.faults.get(*pod).map_or(POD_DOWN, |fault| fault.reason)));
     causes.extend(of_brokers.map(|fault| fault.reason));
     if causes.is_empty() && !down.is_empty() && old.phase() == RECOVERING {
         // The restart that is to end an outage is part of it.

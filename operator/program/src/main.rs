@@ -38,6 +38,7 @@ mod machine_networks;
 mod members;
 mod metrics;
 mod metrics_rules;
+mod pod_refusals;
 mod observe;
 mod owner;
 mod passes;

@@ -28,6 +28,7 @@ use crate::kubernetes;
 use crate::machine_networks;
 use crate::metrics_rules;
 use crate::owner::{self, Owner, Reference};
+use crate::pod_refusals;
 
 /// The API versions of StrimziPodSet, which depend on Strimzi's release.
 const POD_SET_VERSIONS: [&str; 2] = ["core.strimzi.io/v1", "core.strimzi.io/v1beta2"];
@@ -148,6 +149,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Err(error) if !error.is_answer() => return Err(error),
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),
         },
+        Question::PodRefusal { set, pod } => Answer::PodRefusal(pod_refusals::find(client, namespace, set, pod).await),
         Question::MayCreate(kind) => Answer::MayCreate(may_create(client, namespace, *kind).await?),
         Question::Custody { namespace, name } => match Box::pin(custody(client, namespace, name)).await {
             Err(error) if error.denial().is_some() => Answer::Custody(None),

@@ -56,6 +56,7 @@ impl Question {
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
             Question::MachineNetworks(_) => Some(Answer::MachineNetworks(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
+            Question::PodRefusal { .. } => Some(Answer::PodRefusal(None)),
             Question::MayCreate(_) => Some(Answer::MayCreate(true)),
             Question::Custody { .. } => Some(Answer::Custody(None)),
             Question::Connectors => Some(Answer::Connectors(Vec::new())),

@@ -12,9 +12,10 @@ use ottla_vocabulary::{NodeId, Timestamp};
 
 use crate::model::Pool;
 use crate::plan::{Event, Wait};
-use crate::question::Health;
+use crate::question::{Answer, Health, Question};
 use crate::rules::Pass;
 use crate::rules::roll::crashes;
+use crate::validate;
 
 const MACHINE_LOST: &str = "MachineLost";
 const POD_STUCK: &str = "PodStuck";
@@ -85,10 +86,16 @@ pub(super) fn of_brokers(health: &Health, old: &KafkaStatus, restarting: &[(&Poo
     }
 }
 
-/// Returns the pods of a cluster that are stuck or on a lost machine.
-pub(super) fn of_pods<'a>(pass: &Pass<'a>) -> BTreeMap<&'a str, Fault> {
+/// Returns the pods of a cluster that are stuck, cannot be created or are on a lost machine.
+pub(super) fn of_pods(pass: &Pass<'_>) -> BTreeMap<String, Fault> {
     let fault = |name, pod| lost(name, pod, pass.now).or_else(|| stuck(name, pod, pass.now));
-    pass.world.pods_of(pass.kafka.name()).filter_map(|(name, pod)| Some((name, fault(name, pod)?))).collect()
+    let pods = pass.world.pods_of(pass.kafka.name());
+    let mut faults = BTreeMap::from_iter(pods.filter_map(|(name, pod)| Some((name.to_owned(), fault(name, pod)?))));
+    for (name, set) in pass.world.stateful_sets_of(pass.kafka.name()) {
+        let missing = validate::pods_made((name, set)).into_iter().filter(|(pod, _)| pass.world.pod(pod).is_none());
+        faults.extend(missing.filter_map(|(pod, _)| refused(pass, set.uid(), &pod).map(|fault| (pod, fault))));
+    }
+    faults
 }
 
 /// Returns when the next pod counts as stuck, if nothing changes.
@@ -134,6 +141,13 @@ fn stuck(name: &str, pod: Pod<'_>, now: Timestamp) -> Option<Fault> {
     let is_starting = why.is_empty() || why.starts_with("PodInitializing") || why.starts_with("ContainerCreating");
     let why = if is_starting { repeated_exit(pod)? } else { crashes::explain(pod, why) };
     Some(Fault { reason: POD_STUCK, message: Wait::PodReady(name.to_owned(), why).to_string() })
+}
+
+/// Returns the fault of a pod that a quota or an admission policy keeps from being created.
+fn refused(pass: &Pass<'_>, set: &str, pod: &str) -> Option<Fault> {
+    let question = Question::PodRefusal { set: set.to_owned(), pod: pod.to_owned() };
+    let Answer::PodRefusal(Some(why)) = pass.inquiry.answer(question)? else { return None };
+    Some(Fault { reason: POD_STUCK, message: format!("{}: {why}", Wait::PodCreated(pod.to_owned())) })
 }
 
 fn scheduling_deadline(pod: Pod<'_>) -> Option<Timestamp> {

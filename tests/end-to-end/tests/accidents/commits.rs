@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 
 use anyhow::{Context, Result, ensure};
-use ottla_test_end_to_end::load::{pods, uids};
+use ottla_test_end_to_end::load::{TOPIC, pods, uids};
 use ottla_test_end_to_end::namespace::condition;
 
 use crate::site::{DEPENDENTS, KAFKA, Site, edit, until, with_setting};
@@ -25,6 +25,8 @@ pub(crate) fn wrong_port(site: &mut Site) -> Result<()> {
 pub(crate) fn prune_most_topics(site: &mut Site) -> Result<()> {
     let names = Vec::from_iter((1..=24).map(|number| format!("shop-{number}")));
     let topics = create_topics(site, &names)?;
+    let forecast = forecast_prune(site, &topics)?;
+    ensure!(forecast.len() == 24 && forecast.iter().all(|line| line.contains("the prune waits")), "{forecast:?}");
     site.kubectl(&format!("delete kafkatopic {}", names.join(" ")))?;
     let message = site.await_reason(KAFKA, "True", "PruneWaiting", "24 topics")?;
     site.await_event("PruneWaiting", "24 topics")?;
@@ -41,8 +43,10 @@ pub(crate) fn prune_most_topics(site: &mut Site) -> Result<()> {
 
 pub(crate) fn prune_one_topic(site: &mut Site) -> Result<()> {
     let topic = create_topics(site, &["orders".to_owned()])?;
+    let forecast = forecast_prune(site, &topic)?;
     site.kubectl("delete kafkatopic orders")?;
     let message = site.await_event("TopicsDeleted", "orders")?;
+    ensure!(forecast == ["delete topic orders its KafkaTopic is pruned, and it has records"], "{forecast:?}");
     let author = format!("KafkaTopic {}/orders", site.namespace.name());
     site.await_line("audit --topic orders", &["Deleted topic", &author])?;
     site.await_line("topics restore orders --dry-run", &["can be restored"])?;
@@ -95,6 +99,15 @@ pub(crate) fn missing_image(site: &mut Site) -> Result<()> {
     site.await_event("Recovered", "").map(drop)
 }
 
+pub(crate) fn exceeded_quota(site: &mut Site) -> Result<()> {
+    site.kubectl("create quota tight --hard pods=2")?;
+    site.kubectl("annotate pod my-cluster-dual-role-0 strimzi.io/manual-rolling-update=true")?;
+    site.await_reason(KAFKA, "False", "PodStuck", "exceeded quota: tight")?;
+    site.await_line("status", &["exceeded quota: tight"])?;
+    site.load.await_progress()?;
+    site.kubectl("delete quota tight").map(drop)
+}
+
 /// The application keeps its certificate, although the Secrets of the CAs go with the Kafka.
 pub(crate) fn recreate_with_renamed_pool(site: &mut Site) -> Result<()> {
     let cluster_id = site.namespace.get(KAFKA)?["status"]["clusterId"].clone();
@@ -132,6 +145,16 @@ fn create_topics(site: &Site, names: &[String]) -> Result<String> {
         site.load.fill(name)?;
     }
     Ok(manifest)
+}
+
+/// Returns the deletions that are forecast for a commit that removes these manifests, with single spaces.
+fn forecast_prune(site: &Site, manifests: &str) -> Result<Vec<String>> {
+    std::fs::write(site.folder.path().join("before.yaml"), format!("{TOPIC}{manifests}"))?;
+    std::fs::write(site.folder.path().join("after.yaml"), TOPIC)?;
+    let diff = format!("kubectl ottla diff after.yaml --before before.yaml --namespace {}", site.namespace.name());
+    let printed = until("the forecast is destructive", || site.shell(&format!("{diff}; test $? = 3")))?;
+    let deletions = printed.lines().filter(|line| line.starts_with("delete "));
+    Ok(deletions.map(|line| Vec::from_iter(line.split_whitespace()).join(" ")).collect())
 }
 
 fn check_record(site: &Site, topic: &str) -> Result<()> {

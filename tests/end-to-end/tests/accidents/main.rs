@@ -24,13 +24,14 @@ use crate::site::Site;
 type Accident = (&'static str, bool, fn(&mut Site) -> Result<()>);
 
 /// The accidents in order. The riskiest come last, so that a failure does not spoil the other results.
-const ACCIDENTS: [Accident; 11] = [
+const ACCIDENTS: [Accident; 12] = [
     ("a port that is no number", false, commits::wrong_port),
     ("a rotated password", false, secrets::rotate_password),
     ("a prune of most topics", false, commits::prune_most_topics),
     ("a prune of one topic", false, commits::prune_one_topic),
     ("a commit that restarts pods", false, commits::restart_as_forecast),
     ("a missing image", false, commits::missing_image),
+    ("a quota that refuses a pod", false, commits::exceeded_quota),
     ("deleted Secrets of the CA", false, secrets::delete_ca),
     ("a frozen machine", true, machine::freeze),
     ("a recreated Kafka with a renamed pool", true, commits::recreate_with_renamed_pool),

@@ -96,6 +96,21 @@ fn a_roll_is_calm_until_kubernetes_gives_a_reason_why_its_pod_is_stuck() {
 }
 
 #[test]
+fn a_roll_is_calm_until_kubernetes_refuses_to_create_its_pod() {
+    let mut rig = Rig::rolling();
+    rig.namespace.world.remove(&ObjectKind::Pod.named(POD));
+    assert_eq!(state(&rig.namespace.plan(&rig.kafka, &[]).status), "Ready");
+    rig.namespace.pod_refusal = Some("exceeded quota: memory");
+    assert_eq!(rig.pass(), "NotReady PodStuck");
+    rig.assert_says("create pod my-cluster-kafka-0: exceeded quota: memory");
+
+    rig.namespace.pod_refusal = None;
+    rig.namespace.settle();
+    assert_eq!(rig.pass(), "Ready");
+    assert_eq!(rig.events, ["PodStuck", "Recovered"]);
+}
+
+#[test]
 fn a_pod_may_be_unschedulable_for_ten_seconds() {
     let mut rig = Rig::rolling();
     let since = rig.namespace.now();

@@ -50,7 +50,7 @@ impl Namespace {
         self.give_addresses();
     }
 
-    /// Creates a pod and its claims. Returns false if the existing pod lacks one of the claims.
+    /// Creates a pod and its claims. Returns false if that is refused, or the existing pod lacks one of the claims.
     fn make_node(&mut self, set_name: &str, set: &Value, ordinal: i64) -> bool {
         let pod = format!("{set_name}-{ordinal}");
         let templates = set["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten();
@@ -79,6 +79,7 @@ impl Namespace {
                 self.world.insert(Object { key, body });
                 volumes.iter().all(|volume| present.contains(volume))
             }
+            None if self.pod_refusal.is_some() => false,
             None => {
                 let mut body = set["spec"]["template"].clone();
                 body["metadata"]["ownerReferences"] = owner;
@@ -119,6 +120,12 @@ impl Namespace {
         assert_eq!(own.find(|(_, path)| !directories.contains(path.as_str())), None, "{pod} lacks its replica");
         self.load_certificates(pod);
         self.world.insert(Object { key: ObjectKind::Pod.named(pod), body });
+    }
+
+    /// Lets a pod's node read its configuration again.
+    pub fn restart_container(&mut self, pod: &str) {
+        let body = self.world.pod(pod).expect("a container needs its pod").body();
+        self.files.insert(pod.to_owned(), self.read_configuration(pod, body));
     }
 
     /// Reads the configuration file that a pod's arguments name.
