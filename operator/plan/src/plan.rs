@@ -14,6 +14,7 @@ use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde_json::Value;
 
+pub(crate) use self::display::first_of;
 use crate::access::Access;
 use crate::hibernation::Scaling;
 use crate::progress::Progress;

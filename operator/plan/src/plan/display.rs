@@ -165,3 +165,12 @@ impl fmt::Display for Plan {
         Ok(())
     }
 }
+
+/// Lists at most `count_max` of the names, and counts the others.
+pub(crate) fn first_of<'a>(mut names: impl Iterator<Item = &'a str>, count_max: usize) -> String {
+    let listed = Vec::from_iter(names.by_ref().take(count_max)).join(", ");
+    match names.count() {
+        0 => listed,
+        more => format!("{listed} and {more} more"),
+    }
+}

@@ -7,12 +7,12 @@
 use std::collections::BTreeSet;
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::Claim;
+use ottla_model::view::{Claim, Pod};
 use ottla_model::{ObjectKind, names};
-use ottla_vocabulary::NodeId;
+use ottla_vocabulary::{NodeId, Timestamp};
 
 use crate::model::Spec;
-use crate::plan::Action;
+use crate::plan::{Action, first_of};
 use crate::rules::{Pass, Steps, founding};
 use crate::world::World;
 use crate::{access, validate};
@@ -21,6 +21,9 @@ use crate::{access, validate};
 pub(crate) const LEFT: &str = "ottla.io/left-cluster";
 /// The most claims that a message names. A condition must stay readable with hundreds of nodes.
 const NAMED_MAX: usize = 12;
+
+/// How long controllers may take to elect a leader. A broker that finds none by then gives up too.
+const ELECTION_MS_MAX: i64 = 60_000;
 
 /// A claim and its name.
 type Named<'a> = (&'a str, Claim<'a>);
@@ -69,6 +72,17 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, removal: &Steps, findings: &m
             how_to_give_up(spec, &unknown)
         );
         findings.refuse_as(&Subject::Kafka, Reason::EarlierVolumes, message);
+    } else if is_stalled(pass, spec) {
+        let message = format!(
+            "the controllers run on the claims of an earlier Kafka {name}, and none has become ready: read their logs. They \
+             elect no leader if most claims with the cluster's metadata are gone. Restore those claims. To give all data up \
+             instead, run `kubectl delete pvc --namespace {} --selector {}={name} --wait=false`, then delete this Kafka, and \
+             apply it again once its pods are gone",
+            spec.namespace,
+            names::CLUSTER,
+            name = spec.name
+        );
+        findings.warn(&Subject::Kafka, Reason::EarlierVolumes, message);
     }
     steps
 }
@@ -106,6 +120,19 @@ fn lacks_metadata(pass: &Pass<'_>, spec: &Spec) -> bool {
         && !claims.any(|claim| has_data(claim) && !claim.is_terminating())
 }
 
+/// Returns whether all controllers of a recreated Kafka have started long ago, and none is ready. Only their start can show
+/// whether the claims have the metadata log, because a node may have joined the earlier cluster after its last plan.
+fn is_stalled(pass: &Pass<'_>, spec: &Spec) -> bool {
+    let created = pass.kafka.metadata.creation_timestamp.as_ref().map(|time| Timestamp(time.0.as_millisecond()));
+    let is_earlier = |(_, claim): Named<'_>| claim.created().is_some() && claim.created() < created;
+    let mut controllers =
+        pass.world.pods_of(&spec.name).map(|(_, pod)| pod).filter(|pod| pod.is_controller()).peekable();
+    let is_waiting = |pod: Pod<'_>| {
+        founding::has_formatted(pod) && !pod.is_ready() && pod.down_since().0 + ELECTION_MS_MAX <= pass.now.0
+    };
+    claims(spec, pass.world).any(is_earlier) && controllers.peek().is_some() && controllers.all(is_waiting)
+}
+
 /// Marks the unused claims of a running cluster that no longer knows their nodes, and warns of the others. Such claims
 /// come from release 1.0, which marked none, or from a StatefulSet that was scaled by hand.
 fn examine_unused(pass: &Pass<'_>, spec: &Spec, unused: &[Named<'_>], findings: &mut Findings) -> Steps {
@@ -137,11 +164,7 @@ fn mark(claim: &str) -> Action {
 }
 
 fn list(claims: &[Named<'_>]) -> String {
-    let named = Vec::from_iter(claims.iter().take(NAMED_MAX).map(|(name, _)| *name)).join(", ");
-    match claims.len().saturating_sub(NAMED_MAX) {
-        0 => named,
-        more => format!("{named} and {more} more"),
-    }
+    first_of(claims.iter().map(|(name, _)| *name), NAMED_MAX)
 }
 
 fn pools_of(claims: &[Named<'_>]) -> String {

@@ -18,7 +18,7 @@ use serde_json::Value;
 
 pub use self::rack::RESTART_BY;
 use crate::model::{Cluster, Node, Pool};
-use crate::plan::{Action, Wait};
+use crate::plan::{Action, Wait, first_of};
 use crate::progress::needs;
 use crate::question::Inquiry;
 use crate::render::Changes;
@@ -87,11 +87,9 @@ impl fmt::Display for RestartReason {
         else {
             return Ok(());
         };
-        let named = Vec::from_iter(changed.iter().take(NAMED_MAX).map(String::as_str)).join(", ");
-        match changed.len() {
-            0 => Ok(()),
-            1..=NAMED_MAX => write!(f, " ({named})"),
-            count => write!(f, " ({named} and {} more)", count - NAMED_MAX),
+        match changed.is_empty() {
+            true => Ok(()),
+            false => write!(f, " ({})", first_of(changed.iter().map(String::as_str), NAMED_MAX)),
         }
     }
 }

@@ -143,3 +143,26 @@ fn an_ephemeral_pool_that_returns_after_it_has_left_is_not_cordoned() {
 fn a_cluster_is_not_ready_while_a_needed_node_of_a_deleted_pool_is_down() {
     check(Commit::of(&[("dual-old", 1)]), &[Run, Rename("dual-old", "dual-new"), DeleteAllPods, Tick, Pass]);
 }
+
+#[test]
+fn a_kafka_that_returns_to_claims_without_a_metadata_log_says_how_to_start_over() {
+    let first = Commit::of(&[("brokers-temporary", 1), ("dual-temporary", 3)]);
+    check(first, &[Pass, Tick, Tick, Pass, Pass, Tick, PruneKafka, Tick, ApplyKafka, Run]);
+    let rename = Rename("dual-temporary", "dual-new");
+    check(Commit::of(&[("dual-temporary", 1)]), &[Run, rename, Pass, Tick, Kill(10), PruneKafka, ApplyKafka, Run]);
+}
+
+#[test]
+fn a_broker_whose_only_controller_was_renamed_during_the_founding_finds_the_new_one() {
+    let first = Commit { is_ephemeral: true, ..Commit::of(&[("brokers-old", 1), ("dual-temporary", 1)]) };
+    check(first, &[Rename("dual-temporary", "dual-old"), Pass, Tick]);
+}
+
+#[test]
+fn a_rename_that_is_reverted_while_the_operator_cordons_the_old_pool_leaves_no_broker_cordoned() {
+    let founding = [Pass, Tick, Rename("dual-temporary", "dual-new"), Run];
+    let renaming = [Rename("dual-new", "dual-old"), Pass, Tick, Kill(1), Tick];
+    for count in 11..15 {
+        check(Commit::of(&[("dual-temporary", 3)]), &[&founding[..], &renaming, &[Kill(count)]].concat());
+    }
+}

@@ -13,8 +13,12 @@ use serde_json::json;
 
 use crate::support::Namespace;
 
+const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 /// How long a removed voter that keeps running stays out of its quorum.
 const REJOIN_MS: i64 = 60_000;
+
+/// How long a broker looks for a quorum. It then exits, and its container starts again with the current configuration.
+const REGISTRATION_MS: i64 = 60_000;
 
 /// The uid of a claim, or of the pod of an ephemeral volume.
 type VolumeId = String;
@@ -65,6 +69,7 @@ struct Process {
     is_broker: bool,
     is_controller: bool,
     bootstrap: String,
+    started_at: i64,
     votes_from: i64,
 }
 
@@ -120,7 +125,8 @@ impl Nodes {
                 volume: Meta::of(holder.unwrap()).uid().to_owned(),
                 is_broker: roles.contains("broker"),
                 is_controller: roles.contains("controller"),
-                bootstrap: setting("controller.quorum.bootstrap.servers"),
+                bootstrap: setting(BOOTSTRAP),
+                started_at: namespace.clock,
                 votes_from: 0,
             };
             let cluster_id = pod.body()["spec"]["initContainers"][0]["args"][4].as_str().unwrap().to_owned();
@@ -141,6 +147,13 @@ impl Nodes {
         }
         // The namespace reads a pod's file only when it creates the pod.
         unconfigured.iter().for_each(|pod| drop(namespace.world.remove(pod)));
+        for (pod, process) in self.processes.iter_mut().filter(|(_, process)| process.is_broker) {
+            if self.volumes[&process.volume].quorum.is_none() && process.started_at + REGISTRATION_MS <= namespace.clock
+            {
+                namespace.restart_container(pod);
+                process.bootstrap = namespace.setting(NodeId(-1), pod, BOOTSTRAP).value.unwrap_or_default();
+            }
+        }
     }
 
     /// Lets the nodes join, replicate and take records, and reports their readiness.

@@ -105,6 +105,7 @@ impl Site {
         self.run()?;
         if !self.nodes.has_volumes(target.name) {
             self.delete_refused_claims(|_| true)?;
+            self.start_over_if_advised()?;
         }
         // Data may have moved to later pools. A recreated Kafka then asks for those, until they have handed it back.
         if self.state().starts_with("EarlierVolumes") && wider != target {
@@ -148,6 +149,22 @@ impl Site {
         self.run()
     }
 
+    /// Follows the advice to delete all claims and the Kafka. This is no consent either.
+    fn start_over_if_advised(&mut self) -> Result<(), String> {
+        if !self.state().contains("then delete this Kafka, and apply it again") {
+            return Ok(());
+        }
+        let commit = self.commit().clone();
+        let is_its = |body: &Value| Meta::of(body).label(names::CLUSTER) == Some(commit.name);
+        for claim in self.keys(|key, body| key.kind == ObjectKind::PersistentVolumeClaim && is_its(body)) {
+            self.terminate(claim);
+        }
+        self.sync(commit.after(&Step::PruneKafka));
+        self.run()?;
+        self.sync(commit);
+        self.run()
+    }
+
     fn commit(&self) -> &Commit {
         self.commits.last().unwrap()
     }
@@ -175,6 +192,8 @@ impl Site {
             let mut kafka = pooled();
             kafka.metadata.name = Some(commit.name.to_owned());
             kafka.metadata.uid = Some(format!("11111111-2222-4333-8444-{:012}", self.commits.len()));
+            self.namespace.clock += TICK_MS;
+            kafka.metadata.creation_timestamp = serde_json::from_value(json!(self.now())).unwrap();
             self.kafka = Some(kafka);
         }
         let old = std::mem::take(&mut self.pools);
@@ -218,8 +237,16 @@ impl Site {
     }
 
     fn terminate(&mut self, key: ObjectKey) {
-        let now = ottla_model::time::text_of(self.namespace.now());
-        self.namespace.edit(key, |body| body["metadata"]["deletionTimestamp"] = json!(now));
+        self.stamp(key, "deletionTimestamp");
+    }
+
+    fn stamp(&mut self, key: ObjectKey, field: &str) {
+        let now = self.now();
+        self.namespace.edit(key, |body| body["metadata"][field] = json!(now));
+    }
+
+    fn now(&self) -> String {
+        ottla_model::time::text_of(self.namespace.now())
     }
 
     fn keys(&self, is_meant: impl Fn(&ObjectKey, &Value) -> bool) -> Vec<ObjectKey> {
@@ -241,6 +268,10 @@ impl Site {
         self.nodes.follow(&self.namespace)?;
         self.nodes.start(&mut self.namespace);
         self.namespace.run_controllers();
+        let is_claim = |key: &ObjectKey| key.kind == ObjectKind::PersistentVolumeClaim;
+        for claim in self.keys(|key, body| is_claim(key) && Meta::of(body).created().is_none()) {
+            self.stamp(claim, "creationTimestamp");
+        }
         self.nodes.follow(&self.namespace)?;
         self.nodes.work(&mut self.namespace);
         Ok(())

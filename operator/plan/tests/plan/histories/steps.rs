@@ -151,7 +151,7 @@ impl Dice {
         match self.below(20) {
             0..4 if commit.has_kafka => Step::PruneKafka,
             0..8 => Step::Rename(pool, self.pick(&siblings)),
-            8..10 => Step::Apply(pool, self.pick(&[1, 2, 3])),
+            8..10 => Step::Apply(pool, self.pick(&[1, 2, 3, 1, 2, 3, 1, 2, 0])),
             10 => Step::Apply(any, self.pick(&[1, 2, 3])),
             11 => Step::Prune(pool),
             12 => Step::RenameKafka,
