@@ -1,8 +1,10 @@
 //! `ottla diff`: says what applying manifests would do to running clusters, and changes nothing.
 //!
-//! [`ottla_plan::forecast`] predicts. `site` reads the resources and objects, and `cluster` plans one cluster with them.
+//! [`ottla_plan::forecast`] predicts. `site` reads the resources and objects, `cluster` plans one cluster with them,
+//! and `pruned` finds the Namespaces and claims that go.
 
 mod cluster;
+mod pruned;
 mod site;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,10 +13,13 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
+use ottla_crds::kafka::Entities;
+use ottla_crds::raw::Kafka;
 use ottla_local::manifests::{Level, Manifests, parse_namespace, survey};
 use ottla_model::view::Meta;
 use ottla_model::{ObjectKey, ObjectKind, names};
 use ottla_plan::forecast::{Commit, Effects, Kind, Verdict, title_of};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use self::site::Site;
@@ -82,7 +87,11 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<ExitCode> {
         Verdict::Destructive => (DESTRUCTIVE, "destructive: records, volumes or rights would be lost"),
         Verdict::Refused => (DESTRUCTIVE, "refused: a part of the change would not be carried out"),
     };
-    if arguments.before.is_empty() && !arguments.prune {
+    if arguments.prune {
+        arguments
+            .output
+            .remark("note: only --before notices the resources of a namespace that the files no longer use");
+    } else if arguments.before.is_empty() {
         arguments.output.remark("note: no resource counts as deleted without --before or --prune");
     }
     arguments.output.remark(summary);
@@ -110,9 +119,15 @@ fn predict(state: &Path, arguments: &Arguments) -> Result<Effects> {
     }
     // A renderer that fails prints nothing.
     ensure!(0 < manifests.count() + earlier.count(), "the files have no resource of Strimzi or Ottla to compare");
-    let commit = read_commit(&site, arguments, &manifests, &earlier)?;
+    let (commit, namespaces) = read_commit(&site, arguments, &manifests, &earlier)?;
     let (mut effects, runtime) = (commit.effects(), clusters::runtime()?);
-    add_effects_of_files(&manifests, &earlier, &mut effects);
+    for note in manifests.remarks.iter().chain(&earlier.remarks).filter(|remark| remark.level == Level::Note) {
+        effects.add(Kind::Unchecked, note.place(), &note.message);
+    }
+    pruned::add_removed(&manifests, &earlier, &mut effects);
+    if arguments.prune {
+        pruned::add_lacking(&site, &manifests, (&namespaces, arguments.selector.as_deref()), &mut effects);
+    }
     if !before.is_empty() && earlier.count() + earlier.objects.len() + earlier.namespaces.len() == 0 {
         effects.add(Kind::Unchecked, "--before", "its files have no resource, so no deletion can be noticed");
     }
@@ -122,24 +137,13 @@ fn predict(state: &Path, arguments: &Arguments) -> Result<Effects> {
     Ok(effects)
 }
 
-/// Adds the files that were skipped, and the Namespaces and claims that only the earlier manifests have.
-fn add_effects_of_files(manifests: &Manifests, earlier: &Manifests, effects: &mut Effects) {
-    for note in manifests.remarks.iter().chain(&earlier.remarks).filter(|remark| remark.level == Level::Note) {
-        effects.add(Kind::Unchecked, note.place(), &note.message);
-    }
-    for name in earlier.namespaces.iter().filter(|name| !manifests.namespaces.contains(name)) {
-        effects.add(Kind::Delete, format!("Namespace {name}"), "is pruned, with all its resources and claims");
-    }
-    for (home, object) in &earlier.objects {
-        let stays = || manifests.objects.iter().any(|(other, kept)| (other, &kept.key) == (home, &object.key));
-        if object.key.kind == ObjectKind::PersistentVolumeClaim && !stays() {
-            effects.add(Kind::Delete, format!("volume {}", object.key.name), "its claim is pruned");
-        }
-    }
-}
-
-/// Reads the present resources, and applies the manifests to them in memory.
-fn read_commit(site: &Site<'_>, arguments: &Arguments, manifests: &Manifests, earlier: &Manifests) -> Result<Commit> {
+/// Reads the present resources, and applies the manifests to them in memory. Also returns the namespaces of `--prune`.
+fn read_commit(
+    site: &Site<'_>,
+    arguments: &Arguments,
+    manifests: &Manifests,
+    earlier: &Manifests,
+) -> Result<(Commit, BTreeSet<String>)> {
     let (mut applied, earlier_resources) = (resources(manifests), resources(earlier));
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let all = || applied.iter().chain(&earlier_resources);
@@ -186,13 +190,17 @@ fn read_commit(site: &Site<'_>, arguments: &Arguments, manifests: &Manifests, ea
         applied.retain(|resource| titles.contains(&title_of(resource)));
     }
     let objects = changed_objects(manifests, earlier);
-    Ok(Commit { objects, ..Commit::new(present, applied, |title| pruned.contains(title), ottla_local::now()) })
+    let commit = Commit::new(present, applied, |title| pruned.contains(title), ottla_local::now());
+    Ok((Commit { objects, ..commit }, if arguments.selector.is_some() { namespaces } else { own }))
 }
 
 fn watched_namespaces<'a>(resources: impl Iterator<Item = &'a Value>) -> BTreeSet<String> {
-    let operators = resources.map(|resource| &resource["spec"]["entityOperator"]);
-    let watched = operators.flat_map(|all| ["topicOperator", "userOperator"].map(|one| &all[one]["watchedNamespace"]));
-    watched.filter_map(Value::as_str).map(str::to_owned).collect()
+    let kafkas = resources.filter(|one| one["kind"] == "Kafka").filter_map(|one| Kafka::deserialize(one).ok());
+    let watched = |kafka: Kafka| {
+        [Entities::Topics, Entities::Users]
+            .map(|of| kafka.spec.watched_namespace(of, kafka.namespace()).map(str::to_owned))
+    };
+    kafkas.flat_map(watched).flatten().collect()
 }
 
 /// Returns the Secrets and ConfigMaps that differ between two sets of manifests, as the later set has them.
@@ -210,10 +218,6 @@ fn changed_objects(manifests: &Manifests, earlier: &Manifests) -> BTreeMap<(Stri
 fn resources(manifests: &Manifests) -> Vec<Value> {
     let Manifests { kafkas, pools, topics, users, accesses, rebalances, workers, connectors, servers, schemas, .. } =
         manifests;
-    flatten(json!([kafkas, pools, topics, users, accesses, rebalances, workers, connectors, servers, schemas]))
-}
-
-/// Joins a list of lists.
-fn flatten(lists: Value) -> Vec<Value> {
+    let lists = json!([kafkas, pools, topics, users, accesses, rebalances, workers, connectors, servers, schemas]);
     serde_json::from_value::<Vec<Vec<Value>>>(lists).expect("they are lists").concat()
 }

@@ -79,12 +79,9 @@ impl<'a> Site<'a> {
                 selector.is_none(),
                 "--selector needs Kubernetes; name the earlier manifests with --before instead"
             );
-            let View {
-                kafkas, pools, topics, users, accesses, rebalances, workers, connectors, servers, schemas, ..
-            } = view;
-            let all =
-                json!([kafkas, pools, topics, users, accesses, rebalances, workers, connectors, servers, schemas]);
-            return Ok(super::flatten(all));
+            let view = json!(view);
+            let lists = view.as_object().into_iter().flatten().filter_map(|(_, field)| field.as_array());
+            return Ok(lists.flatten().filter(|one| one["metadata"].is_object()).cloned().collect());
         }
         let kinds = kinds.iter().filter_map(|name| Kind::from_name(name)).chain(KINDS);
         let kinds = BTreeSet::from_iter(kinds.map(|kind| format!("{}.{}", kind.plural(), kind.group())));
@@ -136,19 +133,26 @@ impl<'a> Site<'a> {
                 .filter_map(|key| Some(Object { key: key.clone(), body: world.get(key)?.clone() }))
                 .collect());
         }
-        let (kubectl, mut objects) = (Kubectl { namespace }, Vec::new());
+        let mut objects = Vec::new();
         // Without Strimzi, this kind is not defined. Those of the cluster are in its world already.
         let keys = Vec::from_iter(keys.iter().filter(|key| key.kind != ObjectKind::StrimziPodSet));
         for keys in keys.chunk_by(|one, other| one.kind == other.kind).flat_map(|keys| keys.chunks(NAMES_MAX)) {
             let kind = kubectl::resource(keys[0].kind);
             let names = keys.iter().map(|key| key.name.as_str());
-            let found = kubectl.get(&Vec::from_iter([kind.as_str(), "--"].into_iter().chain(names)))?;
-            // For a single name, kubectl prints no list.
-            objects.extend(
-                found["items"].as_array().cloned().unwrap_or(vec![found]).into_iter().filter_map(Object::observed),
-            );
+            let found = self.get(namespace, &Vec::from_iter([kind.as_str(), "--"].into_iter().chain(names)))?;
+            objects.extend(found.into_iter().filter_map(Object::observed));
         }
         Ok(objects)
+    }
+
+    /// Returns the objects that `kubectl get` finds. `ottla up` has none.
+    pub(super) fn get(&self, namespace: &str, arguments: &[&str]) -> Result<Vec<Value>> {
+        if self.view.is_some() {
+            return Ok(Vec::new());
+        }
+        let found = Kubectl { namespace }.get(&[&["--show-managed-fields"], arguments].concat())?;
+        // For a single name, kubectl prints no list.
+        Ok(found["items"].as_array().cloned().unwrap_or(vec![found]))
     }
 
     /// Connects to the brokers of a cluster.

@@ -79,6 +79,35 @@ impl Workstation {
         (output.status.code().unwrap(), Vec::from_iter(words.split(' ').filter(|word| !word.is_empty())).join(" "))
     }
 
+    /// Checks that `--prune` notices the Namespaces and claims that a tool has applied, and no others.
+    fn check_pruned_storage(&self) {
+        let all = "kafka.yaml incident.json carts.json orders.json payments.json --prune";
+        let of_shop = "carts.json orders.json --prune -l team=shop";
+        self.write("incident.json", &production("KafkaUser", USER));
+        for (kind, name, of_all, of_team) in [
+            ("Namespace", "kafka", (4, "unchecked Namespace kafka"), "delete Namespace kafka"),
+            ("PersistentVolumeClaim", "old", (3, "delete volume old"), "delete volume old"),
+        ] {
+            let file = format!("objects/{}s-{name}", kind.to_lowercase());
+            let write = |manager: &str| {
+                let managers = json!([{"manager": manager, "operation": "Apply"}]);
+                let metadata = json!({"name": name, "labels": {"team": "shop"}, "managedFields": managers});
+                self.write(&file, &json!({"apiVersion": "v1", "kind": kind, "metadata": metadata}));
+            };
+            write("kustomize-controller");
+            self.check_diff(all, of_all.0, &[of_all.1], &[]);
+            self.check_diff(of_shop, 3, &[of_team], &[]);
+            self.run(&format!("cp {file} kept.json"));
+            self.check_diff(&format!("kept.json {of_shop}"), 0, &[], &[]);
+            write("ottla-operator");
+            self.check_diff(all, 0, &[], &[]);
+            self.run(&format!("rm {file}"));
+        }
+        self.write("forbidden-namespaces", &"");
+        self.check_diff(all, 4, &["a prune cannot be noticed"], &[]);
+        self.run("rm forbidden-namespaces");
+    }
+
     #[track_caller]
     fn check_diff(&self, arguments: &str, status: i32, said: &[&str], unsaid: &[&str]) {
         let found = self.diff(arguments);
@@ -136,6 +165,7 @@ fn a_pipeline_learns_what_a_commit_restarts_and_deletes_and_what_could_not_be_ch
         station.check_diff("carts.json --before old.json", 3, &[deleted], &[]);
         station.check_diff("carts.json old.json --before old.json", 0, &[], &["delete"]);
     }
+    station.check_pruned_storage();
     station.run(": > empty.yaml");
     station.check_diff("carts.json --before empty.yaml", 4, &["no deletion can be noticed"], &[]);
     station.write("other.json", &topic("other", "shop"));
