@@ -14,7 +14,6 @@ use ottla_crds::raw::Kafka;
 
 use crate::clusters::HEADING;
 use crate::contexts::kubernetes::Source;
-use crate::contexts::route::Route;
 use crate::contexts::store::Context;
 use crate::kubectl;
 use crate::print::print_error;
@@ -133,8 +132,7 @@ pub(crate) fn context() -> Result<Context> {
 /// If there is no KafkaUser that can log in.
 pub(crate) fn context_of(kafka: &Kafka) -> Result<Context> {
     let (name, source) = (format!("{}/{}", kafka.namespace(), kafka.name()), source());
-    let (mut properties, user) = source.access(kafka, selection().user.as_deref())?;
-    Route::to(kafka, source.kube_context.clone()).write(&mut properties);
+    let (properties, user) = source.access(kafka, selection().user.as_deref())?;
     let place = source.kube_context.as_ref().map(|context| format!(" in context {context}")).unwrap_or_default();
     let login = user.map(|user| format!(" as KafkaUser {user}")).unwrap_or_default();
     print_error(&format!("using Kafka {name}{place}{login}"));

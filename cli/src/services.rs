@@ -149,7 +149,7 @@ pub(crate) fn with_hint(error: anyhow::Error, option: &str) -> anyhow::Error {
     anyhow!("{error:#}\nhint: {hint}")
 }
 
-/// Reads a file that is to be sent to a service, or standard input for `-`.
+/// Reads a file, or standard input for `-`.
 pub(crate) fn read_input(file: &Path) -> Result<String> {
     read_input_at_most(file, ottla_text::FILE_BYTES_MAX)
 }
@@ -168,12 +168,12 @@ impl Given<'_> {
         known: impl FnOnce(Option<&Route>) -> Result<Known>,
     ) -> Result<Properties> {
         let mut route = None;
-        let mut keys = self.keys(noun, || {
+        let keys = self.keys(noun, || {
             route = target.route()?;
             known(route.as_ref())
         })?;
         if let Some(route) = &route {
-            kubernetes::forward(route, &mut keys)?;
+            kubernetes::forward(route, &keys)?;
         }
         Ok(keys)
     }

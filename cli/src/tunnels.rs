@@ -1,6 +1,6 @@
 //! Reaches the pods and Services of one namespace from outside Kubernetes, through `kubectl port-forward`.
 //!
-//! Clients keep the names that work in a pod, so TLS verifies those. A tunnel is opened on loopback when its name is first
+//! Clients keep the names that brokers and Services have, so TLS verifies those. A tunnel is opened on loopback when its name is first
 //! dialed, is shared by all connections of the process, and is opened again by the first connection after it has ended.
 
 use std::collections::BTreeMap;
@@ -39,6 +39,8 @@ pub(crate) struct Tunnels {
     pub(crate) namespace: String,
     /// The context of kubectl. It is named in each call, because the current one may change while a command runs.
     pub(crate) context: Option<String>,
+    /// The pod and the port behind each address that brokers advertise in place of their pods' names.
+    pub(crate) advertised: BTreeMap<String, (String, u16)>,
 }
 
 /// One kubectl, which is killed when this is dropped.
@@ -79,8 +81,20 @@ impl Resolver for Tunnels {
 }
 
 impl Tunnels {
+    /// Leads the HTTP connections of this process through the tunnels too.
+    pub(crate) fn carry_http(&self) {
+        let tunnels = self.clone();
+        ottla_http::set_resolver(move |address: String| {
+            let tunnels = tunnels.clone();
+            async move { tunnels.resolve(&address).await }
+        });
+    }
+
     /// Returns the pod or Service behind an address, with its port. Any other address is dialed directly.
     fn destination(&self, address: &str) -> Option<(String, u16)> {
+        if let Some((pod, port)) = self.advertised.get(address) {
+            return Some((format!("pod/{pod}"), *port));
+        }
         let (host, port) = address.rsplit_once(':')?;
         let object = match host.split('.').collect::<Vec<_>>()[..] {
             [name, namespace, "svc", ..] if namespace == self.namespace => format!("service/{name}"),
@@ -166,7 +180,7 @@ mod tests {
 
     #[test]
     fn only_the_names_of_the_namespace_are_forwarded() {
-        let tunnels = Tunnels { namespace: "kafka".to_owned(), context: None };
+        let tunnels = Tunnels { namespace: "kafka".to_owned(), context: None, advertised: BTreeMap::new() };
         for (address, object) in [
             ("c-a-0.c-kafka-brokers.kafka.svc:9093", Some("pod/c-a-0")),
             ("c-a-0.c-kafka-brokers.kafka.svc.cluster.local:9093", Some("pod/c-a-0")),

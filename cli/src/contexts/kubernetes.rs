@@ -54,7 +54,7 @@ impl Source {
         let listener = listener.with_context(|| self.login_needed(&kafka, "--user"))?;
         let mut properties = self.properties(&kafka, &listener, user.as_ref())?;
         if is_inside(&listener) && listener.bootstrap.as_deref().unwrap_or_default().to_socket_addrs().is_err() {
-            let route = Route::to(&kafka, self.kube_context.clone().or_else(kubectl::current_context));
+            let route = Route::to(&kafka, &listener, self.kube_context.clone().or_else(kubectl::current_context));
             Route { cluster_id: kafka.status.cluster_id.clone(), ..route }.write(&mut properties);
             print_error(&format!("note: commands reach listener {} through kubectl port-forward", listener.name));
         }
@@ -90,7 +90,9 @@ impl Source {
         let listener = choose(kafka, user.as_ref(), named, true)?.with_context(|| {
             format!("{}, or create the KafkaUser {}", self.login_needed(kafka, "--kafka-user"), incident_name(kafka))
         })?;
-        Ok((self.properties(kafka, &listener, user.as_ref())?, user.map(|user| user.name().to_owned())))
+        let mut properties = self.properties(kafka, &listener, user.as_ref())?;
+        Route::to(kafka, &listener, self.kube_context.clone()).write(&mut properties);
+        Ok((properties, user.map(|user| user.name().to_owned())))
     }
 
     /// Returns the Kafka's user for incidents, if it has one and the chosen listener takes logins of that type.
@@ -199,7 +201,7 @@ fn authentication(user: &KafkaUser) -> Option<&str> {
 }
 
 /// Returns whether a listener has only the address of a Service, as those of type `cluster-ip` do too.
-fn is_inside(listener: &ClientListener) -> bool {
+pub(super) fn is_inside(listener: &ClientListener) -> bool {
     listener.is_internal || listener.bootstrap.as_deref().is_some_and(|address| address.contains(".svc:"))
 }
 

@@ -36,21 +36,23 @@ pub(super) fn connects(route: &Route) -> Result<Known> {
 }
 
 /// Adds the Kafka's registry and workers to the settings of a console, unless those name some. A service that cannot be
-/// reached is left out, because the console is most needed during an incident.
+/// reached is no error, because the console is most needed during an incident.
 pub(crate) fn add_to_console(route: &Route, client: &mut Properties) {
-    let reachable = |known: Result<Known>| {
-        let note = |error: &anyhow::Error| print_error(&format!("note: the console lacks a service: {error:#}"));
+    route.tunnels.carry_http();
+    let forwarded = |known: Result<Known>| {
+        let note = |error: &anyhow::Error| print_error(&format!("note: the console cannot reach a service: {error:#}"));
         let mut known = known.inspect_err(note).unwrap_or_default();
-        known.retain_mut(|(_, keys)| keys.contains("url") && forward(route, keys).inspect_err(note).is_ok());
+        known.retain(|(_, keys)| keys.contains("url"));
+        known.iter().filter_map(|(_, keys)| forward(route, keys).err()).for_each(|error| note(&error));
         known
     };
     if registry_in(client).is_empty()
-        && let Some((_, keys)) = reachable(registries(route, client)).first()
+        && let Some((_, keys)) = forwarded(registries(route, client)).first()
     {
         keys.iter().for_each(|(key, value)| client.set(format!("registry.{key}"), value));
     }
     if connects_in(client).is_empty() {
-        let workers = reachable(connects(route));
+        let workers = forwarded(connects(route));
         for (name, keys) in &workers {
             keys.iter().for_each(|(key, value)| client.set(format!("connect.{name}.{key}"), value));
         }
@@ -63,23 +65,22 @@ pub(crate) fn add_to_console(route: &Route, client: &mut Properties) {
 /// Returns the keys that reach the Kafka's registry with this URL through a tunnel, or `None` if it has no such registry.
 pub(crate) fn registry_at(route: &Route, client: &Properties, url: &str) -> Result<Option<Properties>> {
     let mut all = registries(route, client)?.into_iter().map(|(_, keys)| keys);
-    let Some(mut keys) = all.find(|keys| keys.get("url") == Some(url.trim_end_matches('/'))) else { return Ok(None) };
-    forward(route, &mut keys)?;
+    let Some(keys) = all.find(|keys| keys.get("url") == Some(url.trim_end_matches('/'))) else { return Ok(None) };
+    forward(route, &keys)?;
     Ok(Some(keys.iter().map(|(key, value)| (format!("registry.{key}"), value)).collect()))
 }
 
-/// Points the URL of a Service in the Kafka's namespace to a tunnel. The operator's certificates are valid for loopback too.
-pub(super) fn forward(route: &Route, keys: &mut Properties) -> Result<()> {
-    let Some((origin, path)) = keys.get("url").and_then(|url| split_url(url.trim())) else { return Ok(()) };
+/// Leads the HTTP requests of this process through the route's tunnels. Opens the one for the URL of `keys`, because that may
+/// take longer than a request waits.
+pub(super) fn forward(route: &Route, keys: &Properties) -> Result<()> {
+    route.tunnels.carry_http();
+    let Some((origin, _)) = keys.get("url").and_then(|url| split_url(url.trim())) else { return Ok(()) };
     let (address, tunnels) = (origin.authority(), route.tunnels.clone());
     // The caller may be inside a runtime, which cannot wait for another one.
     let opening = std::thread::spawn(move || -> Result<_> {
         clusters::runtime()?.block_on(tunnels.resolve(&address)).with_context(|| format!("connect to {address}"))
     });
-    if let Some(entrance) = opening.join().expect("opening a tunnel does not panic")? {
-        keys.set("url", format!("{}://{entrance}{path}", if origin.is_tls { "https" } else { "http" }));
-    }
-    Ok(())
+    opening.join().expect("opening a tunnel does not panic").map(drop)
 }
 
 fn service(resource: &Value) -> (String, Properties) {

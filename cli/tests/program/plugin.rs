@@ -2,6 +2,7 @@
 //! the user's rights are those of the production manifest.
 
 mod diff;
+mod services;
 
 use std::time::Duration;
 
@@ -20,11 +21,13 @@ const USER: &str = "my-cluster-incident";
 /// A working directory with the plugin, and with a kubectl whose context `east` has `my-cluster` in the namespace `kafka`.
 struct Workstation {
     shell: Shell,
+    authority: Authority,
 }
 
 impl Workstation {
     fn new() -> Workstation {
-        let station = Workstation { shell: Shell::new("unused:1") };
+        let shell = Shell::new("unused:1");
+        let station = Workstation { authority: Authority::new(shell.folder.path()).unwrap(), shell };
         let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/program/plugin/kubectl.pl");
         station
             .shell
@@ -41,20 +44,24 @@ impl Workstation {
 
     /// Starts the brokers and their pods. The shell's own address is that of a listener for a super user.
     fn with_brokers(count: i32) -> (Workstation, Cluster) {
+        Workstation::advertising(count, |id| format!("{}.my-cluster-kafka-brokers.kafka.svc", pod(id)), 9093)
+    }
+
+    /// Like [`Workstation::with_brokers`]. A broker's certificate is valid only for the host that it advertises.
+    fn advertising(count: i32, host: fn(i32) -> String, port: u16) -> (Workstation, Cluster) {
         let mut station = Workstation::new();
-        let authority = Authority::new(station.shell.folder.path()).unwrap();
         let ports: [u16; 3] = ports::free().unwrap();
         let address = |id: i32| format!("127.0.0.1:{}", ports[id as usize - 1]);
-        let host = |id: i32| format!("{}.my-cluster-kafka-brokers.kafka.svc", pod(id));
         let properties = |id: i32| {
-            let mut lines = authority.properties(id, &host(id)).unwrap();
+            let mut lines = station.authority.properties(id, &host(id)).unwrap();
             lines.retain(|line| line.starts_with("ssl.keystore."));
             [lines, settings(id, &address(id), count)].concat()
         };
         let mut cluster = Cluster::formatted(Shape::Combined(count), properties).unwrap();
         for id in cluster.ids() {
             let (clients, brokers) = (&cluster.brokers()[&id], cluster.replication_address(id));
-            let line = format!("advertised.listeners=CLIENTS://{clients},BROKERS://{brokers},TLS://{}:9093", host(id));
+            let line =
+                format!("advertised.listeners=CLIENTS://{clients},BROKERS://{brokers},TLS://{}:{port}", host(id));
             let file = cluster.folder().join(format!("node-{id}/server.properties"));
             std::fs::write(&file, std::fs::read_to_string(&file).unwrap() + &line).unwrap();
             cluster.start_node(id).unwrap();
@@ -231,6 +238,27 @@ fn a_tunnel_follows_its_pod_and_ends_with_a_killed_command() {
 }
 
 #[test]
+fn a_broker_that_advertises_another_address_is_reached_through_its_pod() {
+    let (station, _cluster) = Workstation::advertising(1, |id| format!("broker-{id}.invalid"), 443);
+    let text = "advertised.listeners=REPLICATION-9091://other.invalid:9091,TLS-9093://broker-1.invalid:443";
+    station.write("objects/configmaps-pool", &json!({"data": {format!("{}.tls.properties", pod(1)): text}}));
+    let plain: Value = serde_json::from_str(&station.run("cat objects/kafkas-my-cluster")).unwrap();
+    let (mut overridden, mut external) = (plain.clone(), plain);
+    overridden["spec"]["kafka"]["listeners"][0]["configuration"] =
+        json!({"advertisedHostTemplate": "broker-{nodeId}.invalid"});
+    external["spec"]["kafka"]["listeners"][0]["type"] = json!("loadbalancer");
+    external["status"]["listeners"][0]["bootstrapServers"] = json!("bootstrap.invalid:443");
+    for kafka in [external, overridden] {
+        station.write("objects/kafkas-my-cluster", &kafka);
+        station.run("echo 1 | kubectl ottla produce orders -n kafka");
+    }
+    let create = format!("ottla contexts create saved --kafka my-cluster --namespace kafka --user {USER}");
+    let read =
+        station.run(&format!("unset OTTLA_BOOTSTRAP_SERVER; {create} >&2; ottla consume orders --end --context saved"));
+    assert_eq!(read, "1\n1\n");
+}
+
+#[test]
 fn a_recommended_command_reaches_the_same_cluster() {
     let (station, _cluster) = Workstation::with_brokers(1);
     station.write("current-context", &"west");
@@ -250,25 +278,11 @@ fn a_recommended_command_reaches_the_same_cluster() {
 }
 
 #[test]
-fn a_saved_context_and_the_console_and_a_registry_use_tunnels_too() {
+fn a_saved_context_and_the_console_use_tunnels_too() {
     let (station, _cluster) = Workstation::with_brokers(1);
     let mut console = station.start("kubectl ottla console --port 0 --no-browser -n kafka");
     console.wait_for_output("The console runs", TIMEOUT).unwrap();
     until("the console has a tunnel", || Ok(station.tunnels("pod/").pop())).unwrap();
-    console.terminate(Duration::from_secs(60)).unwrap();
-
-    let [port] = ports::free().unwrap();
-    let brokers = &station.shell.bootstrap;
-    station.write("registry", &format!("listeners=http://127.0.0.1:{port}\nkafkastore.bootstrap.servers={brokers}"));
-    let _registry = station.start("ottla registry --config-file registry");
-    let status = json!({"url": "http://schemas-registry.kafka.svc:8081"});
-    station.write("objects/schemaregistries-schemas", &json!({"metadata": {"name": "schemas"}, "status": status}));
-    station.write("ports/service-schemas-registry:8081", &format!("127.0.0.1:{port}"));
-    station.await_success("kubectl ottla schemas mode -n kafka | grep READWRITE");
-    let earlier = station.tunnels("service/").len();
-    let mut console = station.start("kubectl ottla console --port 0 --no-browser -n kafka");
-    console.wait_for_output("The console runs", TIMEOUT).unwrap();
-    assert_eq!(station.tunnels("service/").len(), earlier + 1, "the console has a tunnel to the registry");
     console.terminate(Duration::from_secs(60)).unwrap();
 
     let bare = |line: &str| format!("unset OTTLA_BOOTSTRAP_SERVER; {line}");
@@ -289,8 +303,6 @@ fn a_saved_context_and_the_console_and_a_registry_use_tunnels_too() {
 #[test]
 fn an_error_says_what_is_missing() {
     let station = Workstation::new();
-    // The trust store must have some certificate.
-    Authority::new(station.shell.folder.path()).unwrap();
     let trouble = json!({"type": "NotReady", "status": "True", "reason": "Stuck", "message": "ErrImagePull"});
     let warning = json!({"type": "Warning", "status": "True", "reason": "PruneWaiting", "message": "20 topics wait"});
     station.describe_kafka("first", &json!([trouble, warning]));

@@ -11,7 +11,7 @@ pub mod service;
 
 pub use crate::client::Client;
 pub use crate::proxy::{Proxies, Proxy, authority};
-pub use crate::route::{ConnectError, Route};
+pub use crate::route::{ConnectError, Route, set_resolver};
 
 /// The value of the header `User-Agent`. Common firewall rules reject requests without one.
 pub const USER_AGENT: &str = concat!("ottla/", env!("CARGO_PKG_VERSION"));

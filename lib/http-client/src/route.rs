@@ -5,7 +5,9 @@
 
 use std::error::Error;
 use std::io;
-use std::sync::Arc;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::anyhow;
@@ -22,6 +24,11 @@ use tokio_rustls::TlsConnector;
 use tower_service::Service;
 
 use crate::proxy::{Proxy, authority};
+
+type PendingAddress = Pin<Box<dyn Future<Output = io::Result<Option<SocketAddr>>> + Send>>;
+type Resolver = Box<dyn Fn(String) -> PendingAddress + Send + Sync>;
+
+static RESOLVER: OnceLock<Resolver> = OnceLock::new();
 
 /// The way to one server.
 #[derive(Debug)]
@@ -58,6 +65,16 @@ pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
 
+/// Asks `resolve` for the address of `host:port` before each connection of this process, for example to enter a tunnel.
+/// `None` leaves the name to the system, and TLS still verifies the host. Only the first call has an effect.
+pub fn set_resolver<F>(resolve: impl Fn(String) -> F + Send + Sync + 'static)
+where
+    F: Future<Output = io::Result<Option<SocketAddr>>> + Send + 'static,
+{
+    let resolver: Resolver = Box::new(move |address: String| -> PendingAddress { Box::pin(resolve(address)) });
+    RESOLVER.get_or_init(|| resolver);
+}
+
 impl Route<'_> {
     /// Opens a connection outside any pool. It closes when the sender and the last response are dropped.
     ///
@@ -89,7 +106,12 @@ impl Route<'_> {
     }
 
     async fn connect_tcp(&self) -> anyhow::Result<TcpStream> {
-        let address = self.proxy.map_or_else(|| authority(self.host, self.port), ToString::to_string);
+        let mut address = self.proxy.map_or_else(|| authority(self.host, self.port), ToString::to_string);
+        if let Some(resolve) = RESOLVER.get()
+            && let Some(found) = resolve(address.clone()).await?
+        {
+            address = found.to_string();
+        }
         let url: Uri = format!("http://{address}").parse()?;
         let mut connector = HttpConnector::new();
         connector.set_nodelay(true);

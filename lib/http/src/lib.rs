@@ -41,6 +41,7 @@ pub use ottla_cgroup::budget;
 pub use ottla_config::Properties;
 pub use ottla_config::broker::tls::ClientAuth;
 pub use ottla_endpoint::Endpoint;
+pub use ottla_http_client::set_resolver;
 
 pub use crate::cors::Cors;
 pub use crate::counters::Counters;
