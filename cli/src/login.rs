@@ -15,6 +15,7 @@ use ottla_endpoint::Endpoint;
 
 use crate::overrides::{self, Override};
 use crate::print::print_error;
+use crate::services::read_input;
 
 /// The beginnings of the keys that concern security.
 const SECURITY: [&str; 3] = ["security.", "ssl.", "sasl."];
@@ -55,7 +56,7 @@ pub(crate) fn read(mut properties: Properties, source: &str) -> Result<(Vec<Stri
 /// # Errors
 /// If the file cannot be read, or `-X` contradicts it.
 pub(crate) fn load(file: Option<&Path>, overrides: &[Override]) -> Result<Properties> {
-    let loaded = file.map(|path| read_once(&CONFIGS, path, || ottla_http::program::load(path)));
+    let loaded = file.map(|path| read_once(&CONFIGS, path, || ottla_http::program::parse(path, &read_input(path)?)));
     let mut properties = loaded.transpose()?.unwrap_or_default();
     overrides::apply(overrides, &mut properties)?;
     Ok(properties)

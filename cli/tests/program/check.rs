@@ -45,7 +45,8 @@ fn standard_input_may_be_a_socket() {
     let shell = Shell::new("");
     let with_password =
         "ottla contexts create shop -b 127.0.0.1:1 -X sasl.mechanism=SCRAM-SHA-512 --user ann --password-file -";
-    for (line, input) in [("ottla check -", KAFKA), (with_password, "pencil\n")] {
+    let with_config = "ottla contexts create bank -b 127.0.0.1:1 --command-config /dev/stdin";
+    for (line, input) in [("ottla check -", KAFKA), (with_password, "pencil\n"), (with_config, "client.id=a\n")] {
         let (mut ours, theirs) = UnixStream::pair().unwrap();
         ours.write_all(input.as_bytes()).unwrap();
         drop(ours);

@@ -76,8 +76,15 @@ pub fn run(
 /// # Errors
 /// If the file cannot be read, a provider is not built in, or a placeholder cannot be resolved.
 pub fn load(path: &Path) -> Result<Properties> {
-    let text = ottla_text::read(path).with_context(|| format!("read {}", path.display()))?;
-    let file = Properties::parse(&text).with_context(|| format!("parse {}", path.display()))?;
+    parse(path, &ottla_text::read(path).with_context(|| format!("read {}", path.display()))?)
+}
+
+/// Like [`load`], for a file that has been read.
+///
+/// # Errors
+/// See [`load`].
+pub fn parse(path: &Path, text: &str) -> Result<Properties> {
+    let file = Properties::parse(text).with_context(|| format!("parse {}", path.display()))?;
     Ok(Providers::read(&file)?.resolve(&file, read_source)?)
 }
 
