@@ -153,8 +153,8 @@ fn forecast_prune(site: &Site, manifests: &str) -> Result<Vec<String>> {
     std::fs::write(site.folder.path().join("after.yaml"), TOPIC)?;
     let diff = format!("kubectl ottla diff after.yaml --before before.yaml --namespace {}", site.namespace.name());
     let printed = until("the forecast is destructive", || site.shell(&format!("{diff}; test $? = 3")))?;
-    let deletions = printed.lines().filter(|line| line.starts_with("delete "));
-    Ok(deletions.map(|line| Vec::from_iter(line.split_whitespace()).join(" ")).collect())
+    let lines = printed.lines().map(|line| Vec::from_iter(line.split_whitespace()).join(" "));
+    Ok(lines.filter(|line| line.starts_with("delete ")).collect())
 }
 
 fn check_record(site: &Site, topic: &str) -> Result<()> {
