@@ -435,7 +435,7 @@ pub(crate) fn metadata_claim(pool: &Pool, node: &Node) -> Option<String> {
 }
 
 /// Returns whether the init container has finished formatting.
-pub(crate) fn has_formatted(pod: Pod<'_>) -> bool {
+fn has_formatted(pod: Pod<'_>) -> bool {
     let is_done = |one: &Value| one["name"] == names::INIT_CONTAINER && one["state"]["terminated"]["exitCode"] == 0;
     pod.init_containers().any(is_done) || pod.is_ready()
 }

@@ -7,11 +7,11 @@
 use std::collections::BTreeSet;
 
 use ottla_model::finding::{Findings, Reason, Subject};
-use ottla_model::view::{Claim, Pod};
+use ottla_model::view::Claim;
 use ottla_model::{ObjectKind, names};
 use ottla_vocabulary::{NodeId, Timestamp};
 
-use crate::model::Spec;
+use crate::model::{Node, Spec};
 use crate::plan::{Action, first_of};
 use crate::rules::{Pass, Steps, founding};
 use crate::world::World;
@@ -21,7 +21,6 @@ use crate::{access, validate};
 pub(crate) const LEFT: &str = "ottla.io/left-cluster";
 /// The most claims that a message names. A condition must stay readable with hundreds of nodes.
 const NAMED_MAX: usize = 12;
-
 /// How long controllers may take to elect a leader. A broker that finds none by then gives up too.
 const ELECTION_MS_MAX: i64 = 60_000;
 
@@ -74,10 +73,10 @@ pub(crate) fn decide(pass: &Pass<'_>, spec: &Spec, removal: &Steps, findings: &m
         findings.refuse_as(&Subject::Kafka, Reason::EarlierVolumes, message);
     } else if is_stalled(pass, spec) {
         let message = format!(
-            "the controllers run on the claims of an earlier Kafka {name}, and none has become ready: read their logs. They \
-             elect no leader if most claims with the cluster's metadata are gone. Restore those claims. To give all data up \
-             instead, run `kubectl delete pvc --namespace {} --selector {}={name} --wait=false`, then delete this Kafka, and \
-             apply it again once its pods are gone",
+            "the controllers run on the claims of an earlier Kafka {name}, and none has become ready: read their logs, and wait \
+             if they are still recovering. If they elect no leader, most claims with the cluster's metadata are gone: restore \
+             those. To give all data up instead, run `kubectl delete pvc --namespace {} --selector {}={name} --wait=false`, \
+             then delete this Kafka, and apply it again once its pods are gone",
             spec.namespace,
             names::CLUSTER,
             name = spec.name
@@ -122,15 +121,18 @@ fn lacks_metadata(pass: &Pass<'_>, spec: &Spec) -> bool {
 
 /// Returns whether all controllers of a recreated Kafka have started long ago, and none is ready. Only their start can show
 /// whether the claims have the metadata log, because a node may have joined the earlier cluster after its last plan.
+/// Only Kubernetes records when a claim was created, so this never holds on one machine.
 fn is_stalled(pass: &Pass<'_>, spec: &Spec) -> bool {
-    let created = pass.kafka.metadata.creation_timestamp.as_ref().map(|time| Timestamp(time.0.as_millisecond()));
+    let Pass { kafka, world, now, .. } = *pass;
+    let created = kafka.metadata.creation_timestamp.as_ref().map(|time| Timestamp(time.0.as_millisecond()));
     let is_earlier = |(_, claim): Named<'_>| claim.created().is_some() && claim.created() < created;
-    let mut controllers =
-        pass.world.pods_of(&spec.name).map(|(_, pod)| pod).filter(|pod| pod.is_controller()).peekable();
-    let is_waiting = |pod: Pod<'_>| {
-        founding::has_formatted(pod) && !pod.is_ready() && pod.down_since().0 + ELECTION_MS_MAX <= pass.now.0
+    let has_waited = |node: &Node| {
+        let status = world.pod(&node.pod).map(|pod| pod.status()).filter(|status| status.holds("Initialized"));
+        status.and_then(|status| status.since("Initialized")).is_some_and(|time| time.0 + ELECTION_MS_MAX <= now.0)
     };
-    claims(spec, pass.world).any(is_earlier) && controllers.peek().is_some() && controllers.all(is_waiting)
+    claims(spec, world).any(is_earlier)
+        && spec.draft.pools.iter().filter(|pool| pool.is_controller).flat_map(|pool| &pool.nodes).all(has_waited)
+        && !world.pods_of(&spec.name).any(|(_, pod)| pod.is_controller() && pod.is_ready())
 }
 
 /// Marks the unused claims of a running cluster that no longer knows their nodes, and warns of the others. Such claims

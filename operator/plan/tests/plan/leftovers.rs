@@ -1,6 +1,7 @@
 //! A Kafka that is recreated beside the claims of an earlier one, and controllers that form several quorums.
 
 use ottla_crds::raw::{Kafka, KafkaNodePool};
+use ottla_model::time::text_of;
 use ottla_model::{Object, ObjectKind, names};
 use ottla_plan::question::{Answer, Members, ObservedPartition, ObservedVoter};
 use ottla_plan::{Action, Question, plan_kafka};
@@ -27,6 +28,32 @@ fn refusal(namespace: &Namespace, kafka: &Kafka, pools: &[KafkaNodePool]) -> Str
     let plan = namespace.plan(kafka, pools);
     assert_eq!((state(&plan.status).as_str(), plan.actions.len()), ("NotReady EarlierVolumes", 0), "{plan}");
     messages(&plan.status).concat()
+}
+
+#[test]
+fn a_recreated_kafka_doubts_its_claims_only_a_minute_after_all_controllers_have_started() {
+    let mut pools = [dual("a", 3)];
+    let (mut namespace, kafka) = built_of(&mut pools);
+    let mut kafka = recreate(&mut namespace, &kafka);
+    let claim = ObjectKind::PersistentVolumeClaim.named("data-my-cluster-a-0");
+    namespace.edit(claim, |body| body["metadata"]["creationTimestamp"] = json!("2025-01-01T00:00:00Z"));
+    kafka.metadata.creation_timestamp = serde_json::from_value(json!(text_of(namespace.now()))).unwrap();
+    namespace.is_without_image = true;
+    namespace.reconcile(&mut kafka, &mut pools);
+    let doubts =
+        |namespace: &Namespace| messages(&namespace.plan(&kafka, &pools).status).concat().contains("delete pvc");
+    for ordinal in 0..3 {
+        namespace.clock += 600_000;
+        assert!(!doubts(&namespace), "pod {ordinal} has not started");
+        let started = json!({"type": "Initialized", "status": "True", "lastTransitionTime": text_of(namespace.now())});
+        namespace
+            .set_status(ObjectKind::Pod.named(format!("my-cluster-a-{ordinal}")), json!({"conditions": [started]}));
+    }
+    assert!(!doubts(&namespace));
+    namespace.clock += 60_000;
+    assert!(doubts(&namespace));
+    namespace.make_ready("my-cluster-a-1");
+    assert!(!doubts(&namespace));
 }
 
 #[test]

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_model::view::{Meta, Pod};
 use ottla_model::{ObjectKind, names};
 use ottla_plan::question::{Members, ObservedPartition, ObservedVoter};
-use ottla_vocabulary::{NodeId, Uuid};
+use ottla_vocabulary::{NodeId, Timestamp, Uuid};
 use serde_json::json;
 
-use crate::support::Namespace;
+use crate::support::{NOW, Namespace};
 
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 /// How long a removed voter that keeps running stays out of its quorum.
@@ -176,8 +176,12 @@ impl Nodes {
             if is_ready != was_ready || !had_started {
                 let (since, status) =
                     (ottla_model::time::text_of(namespace.now()), if is_ready { "True" } else { "False" });
+                let started_at = ottla_model::time::text_of(Timestamp(NOW.0 + process.started_at));
                 let status = json!({
-                    "conditions": [{"type": "Ready", "status": status, "lastTransitionTime": since}],
+                    "conditions": [
+                        {"type": "Initialized", "status": "True", "lastTransitionTime": started_at},
+                        {"type": "Ready", "status": status, "lastTransitionTime": since},
+                    ],
                     "initContainerStatuses": [{"name": names::INIT_CONTAINER, "state": {"terminated": {"exitCode": 0}}}],
                     "containerStatuses": [{"name": names::CONTAINER, "state": {"running": {}}}],
                 });
