@@ -54,7 +54,7 @@ pub async fn answer(question: &Question) -> Option<Answer> {
         | Question::MachineAddresses(_)
         | Question::MachineNetworks(_)
         | Question::MissingMachine(_)
-        | Question::PodRefusal { .. }
+        | Question::PodRefusals(_)
         | Question::MayCreate(_)
         | Question::Connectors
         | Question::Custody { .. }

@@ -396,7 +396,7 @@ impl Supervisor {
                 Answer::MachineLabel(Ok(Some(self.options.racks.get(machine).unwrap_or(machine).clone())))
             }
             Question::MetricsRules(text) => Answer::MetricsRules(ottla_plan::rules::metrics::check_rules(text)),
-            Question::PodRefusal { .. } => Answer::PodRefusal(None),
+            Question::PodRefusals(_) => Answer::PodRefusals(BTreeMap::new()),
             asked => unreachable!("the world has all objects, and brokers answer the rest: {asked}"),
         })
     }

@@ -20,7 +20,7 @@ use ottla_authorization::Rule;
 use ottla_crds::raw::KafkaConnector;
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_pki::{KeySize, PrivateKey};
-use ottla_vocabulary::{NodeId, Secret, Uuid};
+use ottla_vocabulary::{NodeId, Secret, Timestamp, Uuid};
 use serde_json::Value;
 
 pub use self::health::{Figures, Health};
@@ -94,13 +94,8 @@ pub enum Question {
     MachineNetworks(String),
     /// Whether this PersistentVolume is tied to a machine that no longer exists.
     MissingMachine(String),
-    /// Why a StatefulSet cannot create a pod. Only events have that, for example if a quota is exceeded.
-    PodRefusal {
-        /// The uid of the StatefulSet.
-        set: String,
-        /// The pod.
-        pod: String,
-    },
+    /// Why the StatefulSet with this uid cannot create pods, for example because a quota is exceeded.
+    PodRefusals(String),
     /// Whether the operator has the permission to create objects of this kind in the namespace.
     MayCreate(ObjectKind),
     /// Which operator runs a Kafka.
@@ -164,8 +159,8 @@ pub enum Answer {
     MachineNetworks(Result<Vec<MachineNetwork>, String>),
     /// To [`Question::MissingMachine`]: that machine, if there is one, or why the volume or the machines cannot be read.
     MissingMachine(Result<Option<String>, String>),
-    /// To [`Question::PodRefusal`]: Kubernetes' message, if its latest attempt is known to have failed.
-    PodRefusal(Option<String>),
+    /// To [`Question::PodRefusals`]: the time and the message of the latest attempt for each pod, if that has failed.
+    PodRefusals(BTreeMap<String, (Timestamp, String)>),
     /// To [`Question::MayCreate`].
     MayCreate(bool),
     /// To [`Question::Custody`]: `None` if there is no such Kafka, or the operator may not read it.

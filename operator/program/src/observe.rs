@@ -149,7 +149,7 @@ async fn answer_one(client: &Client, keys: &Keys, owner: Owner<'_>, question: &Q
             Err(error) if !error.is_answer() => return Err(error),
             machine => Answer::MissingMachine(machine.map_err(|error| error.to_string())),
         },
-        Question::PodRefusal { set, pod } => Answer::PodRefusal(pod_refusals::find(client, namespace, set, pod).await),
+        Question::PodRefusals(set) => Answer::PodRefusals(pod_refusals::find(client, namespace, set).await),
         Question::MayCreate(kind) => Answer::MayCreate(may_create(client, namespace, *kind).await?),
         Question::Custody { namespace, name } => match Box::pin(custody(client, namespace, name)).await {
             Err(error) if error.denial().is_some() => Answer::Custody(None),

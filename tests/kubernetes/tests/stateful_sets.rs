@@ -90,6 +90,7 @@ impl Cluster<'_> {
                     Question::Assignments(_) => Answer::Assignments(Ok(Assignments::default())),
                     Question::Health(_) => Answer::Health(ottla_plan::question::Health::Unknown),
                     Question::MayCreate(_) => Answer::MayCreate(true),
+                    Question::PodRefusals(_) => Answer::PodRefusals([].into()),
                     other => panic!("nobody can answer this: {other}"),
                 };
                 world.learn(question, answer);

@@ -35,7 +35,9 @@ impl fmt::Display for Question {
             Question::MachineNetworks(key) => write!(f, "which addresses do the nodes with the label {key} have?"),
             Question::MachineAddresses(machine) => write!(f, "what are the addresses of node {machine}?"),
             Question::MissingMachine(volume) => write!(f, "is volume {volume} tied to a node that is gone?"),
-            Question::PodRefusal { pod, .. } => write!(f, "has Kubernetes refused to create pod {pod}?"),
+            Question::PodRefusals(uid) => {
+                write!(f, "which pods has the StatefulSet with the uid {uid} failed to create?")
+            }
             Question::MayCreate(kind) => write!(f, "may the operator create a {}?", kind.name()),
             Question::Connectors => write!(f, "which KafkaConnectors are there?"),
             Question::Custody { namespace, name } => write!(f, "which operator runs Kafka {namespace}/{name}?"),

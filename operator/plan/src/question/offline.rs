@@ -1,5 +1,7 @@
 //! Which questions need brokers, and the answers that stand in when nobody can be asked.
 
+use std::collections::BTreeMap;
+
 use super::{Answer, Health, Question};
 use crate::rules::metrics;
 
@@ -56,7 +58,7 @@ impl Question {
             Question::MachineAddresses(_) => Some(Answer::MachineAddresses(Err(ABSENCE.to_owned()))),
             Question::MachineNetworks(_) => Some(Answer::MachineNetworks(Err(ABSENCE.to_owned()))),
             Question::MissingMachine(_) => Some(Answer::MissingMachine(Err(ABSENCE.to_owned()))),
-            Question::PodRefusal { .. } => Some(Answer::PodRefusal(None)),
+            Question::PodRefusals(_) => Some(Answer::PodRefusals(BTreeMap::new())),
             Question::MayCreate(_) => Some(Answer::MayCreate(true)),
             Question::Custody { .. } => Some(Answer::Custody(None)),
             Question::Connectors => Some(Answer::Connectors(Vec::new())),

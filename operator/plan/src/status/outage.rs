@@ -1,13 +1,14 @@
 //! Outages: why a cluster does not serve as it should, and the events for their beginning and their end.
 //!
-//! A pod tells everything that Kubernetes knows about it, including the loss of its machine. So this needs neither the
-//! permission to read Nodes nor a watch on them.
+//! A pod's status also shows the loss of its machine, so this needs neither the permission to read Nodes nor a watch on
+//! them. If a pod is missing, the reason comes from the events of its StatefulSet.
 
 use std::collections::BTreeMap;
 
 use ottla_crds::kafka::KafkaStatus;
 use ottla_crds::{Condition, Status};
-use ottla_model::view::Pod;
+use ottla_model::condition;
+use ottla_model::view::{Pod, StatefulSet};
 use ottla_vocabulary::{NodeId, Timestamp};
 
 use crate::model::Pool;
@@ -91,10 +92,7 @@ pub(super) fn of_pods(pass: &Pass<'_>) -> BTreeMap<String, Fault> {
     let fault = |name, pod| lost(name, pod, pass.now).or_else(|| stuck(name, pod, pass.now));
     let pods = pass.world.pods_of(pass.kafka.name());
     let mut faults = BTreeMap::from_iter(pods.filter_map(|(name, pod)| Some((name.to_owned(), fault(name, pod)?))));
-    for (name, set) in pass.world.stateful_sets_of(pass.kafka.name()) {
-        let missing = validate::pods_made((name, set)).into_iter().filter(|(pod, _)| pass.world.pod(pod).is_none());
-        faults.extend(missing.filter_map(|(pod, _)| refused(pass, set.uid(), &pod).map(|fault| (pod, fault))));
-    }
+    faults.extend(pass.world.stateful_sets_of(pass.kafka.name()).flat_map(|set| refused(pass, set)));
     faults
 }
 
@@ -143,11 +141,21 @@ fn stuck(name: &str, pod: Pod<'_>, now: Timestamp) -> Option<Fault> {
     Some(Fault { reason: POD_STUCK, message: Wait::PodReady(name.to_owned(), why).to_string() })
 }
 
-/// Returns the fault of a pod that a quota or an admission policy keeps from being created.
-fn refused(pass: &Pass<'_>, set: &str, pod: &str) -> Option<Fault> {
-    let question = Question::PodRefusal { set: set.to_owned(), pod: pod.to_owned() };
-    let Answer::PodRefusal(Some(why)) = pass.inquiry.answer(question)? else { return None };
-    Some(Fault { reason: POD_STUCK, message: format!("{}: {why}", Wait::PodCreated(pod.to_owned())) })
+/// Returns the pods of a StatefulSet that a quota or an admission policy keeps from being created.
+fn refused(pass: &Pass<'_>, (name, set): (&str, StatefulSet<'_>)) -> Vec<(String, Fault)> {
+    // Kubernetes drops events in a burst, so the success that has ended an earlier outage may be missing.
+    let ready = pass.kafka.status.condition("Ready").filter(|_| pass.kafka.status.holds("Ready"));
+    let ready_since = ready.and_then(condition::since).unwrap_or_default();
+    let fault = |pod: String| {
+        let Answer::PodRefusals(all) = pass.inquiry.answer(Question::PodRefusals(set.uid().to_owned()))? else {
+            return None;
+        };
+        let (_, why) = all.get(&pod).filter(|(time, _)| ready_since <= *time)?;
+        let message = format!("{}: {why}", Wait::PodCreated(pod.clone()));
+        Some((pod, Fault { reason: POD_STUCK, message }))
+    };
+    let wanted = validate::pods_made((name, set)).into_iter().map(|(pod, _)| pod);
+    wanted.filter(|pod| set.is_observed() && pass.world.pod(pod).is_none()).filter_map(fault).collect()
 }
 
 fn scheduling_deadline(pod: Pod<'_>) -> Option<Timestamp> {

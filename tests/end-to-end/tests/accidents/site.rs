@@ -122,6 +122,7 @@ impl Site {
     /// Returns to the last good commit, so that the next accident can happen although one has failed.
     pub(crate) fn revert(&self) -> Result<()> {
         self.kubectl("delete kafkanodepool renamed --ignore-not-found")?;
+        self.kubectl("delete quota tight --ignore-not-found")?;
         self.namespace.apply(&self.manifest)?;
         self.await_service()?;
         self.load.take_errors();

@@ -6,10 +6,10 @@ use ottla_model::ObjectKind;
 use ottla_model::time::text_of;
 use ottla_plan::question::ObservedPartition;
 use ottla_plan::status::outage_events;
-use ottla_vocabulary::NodeId;
+use ottla_vocabulary::{NodeId, Timestamp};
 use serde_json::{Value, json};
 
-use crate::support::{Namespace, annotate, built, messages, reasons, smallest, state, with};
+use crate::support::{NOW, Namespace, annotate, built, messages, reasons, smallest, state, with};
 
 const POD: &str = "my-cluster-kafka-0";
 
@@ -100,11 +100,14 @@ fn a_roll_is_calm_until_kubernetes_refuses_to_create_its_pod() {
     let mut rig = Rig::rolling();
     rig.namespace.world.remove(&ObjectKind::Pod.named(POD));
     assert_eq!(state(&rig.namespace.plan(&rig.kafka, &[]).status), "Ready");
-    rig.namespace.pod_refusal = Some("exceeded quota: memory");
+    let refusal = |time| [(POD.to_owned(), (time, "exceeded quota: memory".to_owned()))].into();
+    rig.namespace.pod_refusals = refusal(Timestamp(NOW.0 - 1_000));
+    assert_eq!(rig.pass(), "Ready", "the cluster has become ready since that refusal");
+    rig.namespace.pod_refusals = refusal(rig.namespace.now());
     assert_eq!(rig.pass(), "NotReady PodStuck");
     rig.assert_says("create pod my-cluster-kafka-0: exceeded quota: memory");
 
-    rig.namespace.pod_refusal = None;
+    rig.namespace.pod_refusals.clear();
     rig.namespace.settle();
     assert_eq!(rig.pass(), "Ready");
     assert_eq!(rig.events, ["PodStuck", "Recovered"]);

@@ -79,7 +79,7 @@ impl Namespace {
                 self.world.insert(Object { key, body });
                 volumes.iter().all(|volume| present.contains(volume))
             }
-            None if self.pod_refusal.is_some() => false,
+            None if self.pod_refusals.contains_key(&pod) => false,
             None => {
                 let mut body = set["spec"]["template"].clone();
                 body["metadata"]["ownerReferences"] = owner;

@@ -115,8 +115,8 @@ pub struct Namespace {
     pub webhook: Option<fn(&mut Value)>,
     /// Whether pods are created and never start, as when their image cannot be pulled.
     pub is_without_image: bool,
-    /// Why StatefulSets cannot create pods, if they cannot.
-    pub pod_refusal: Option<&'static str>,
+    /// The pods that StatefulSets cannot create, with the time and the message of the last attempt.
+    pub pod_refusals: BTreeMap<String, (Timestamp, String)>,
     /// Whether the operator has the permission to create pods and claims.
     pub may_create_pods: bool,
     /// Whether there are load balancers.
@@ -267,7 +267,7 @@ impl Namespace {
             }
             Question::MachineNetworks(_) => Answer::MachineNetworks(self.networks.clone().ok_or("forbidden".into())),
             Question::MissingMachine(_) => Answer::MissingMachine(Ok(self.missing_machine.clone())),
-            Question::PodRefusal { .. } => Answer::PodRefusal(self.pod_refusal.map(str::to_owned)),
+            Question::PodRefusals(_) => Answer::PodRefusals(self.pod_refusals.clone()),
             Question::MayCreate(_) => Answer::MayCreate(self.may_create_pods),
             Question::Custody { .. } | Question::Connectors => unreachable!("only workers and bridges follow a Kafka"),
             Question::Ports(_) => unreachable!("pods have ports of their own"),
