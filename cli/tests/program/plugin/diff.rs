@@ -79,8 +79,13 @@ impl Workstation {
         (output.status.code().unwrap(), Vec::from_iter(words.split(' ').filter(|word| !word.is_empty())).join(" "))
     }
 
-    /// Checks that `--prune` notices the Namespaces and claims that a tool has applied, and no others.
+    /// Checks that pruned Namespaces and claims are noticed, and by `--prune` only those that a tool has applied.
     fn check_pruned_storage(&self) {
+        for (kind, deleted) in [("Namespace", "delete Namespace old"), ("PersistentVolumeClaim", "delete volume old")] {
+            self.write("old.json", &json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": "old"}}));
+            self.check_diff("carts.json --before old.json", 3, &[deleted], &[]);
+            self.check_diff("carts.json old.json --before old.json", 0, &[], &["delete"]);
+        }
         let all = "kafka.yaml incident.json carts.json orders.json payments.json --prune";
         let of_shop = "carts.json orders.json --prune -l team=shop";
         self.write("incident.json", &production("KafkaUser", USER));
@@ -160,11 +165,6 @@ fn a_pipeline_learns_what_a_commit_restarts_and_deletes_and_what_could_not_be_ch
     station.check_diff("--prune - < /dev/null", 1, &["no resource"], &[]);
     station.run("mkdir -p all/topics && cp kafka.yaml all");
     station.check_diff("all", 4, &["unchecked all/topics skipped"], &[]);
-    for (kind, deleted) in [("Namespace", "delete Namespace old"), ("PersistentVolumeClaim", "delete volume old")] {
-        station.write("old.json", &json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": "old"}}));
-        station.check_diff("carts.json --before old.json", 3, &[deleted], &[]);
-        station.check_diff("carts.json old.json --before old.json", 0, &[], &["delete"]);
-    }
     station.check_pruned_storage();
     station.run(": > empty.yaml");
     station.check_diff("carts.json --before empty.yaml", 4, &["no deletion can be noticed"], &[]);
