@@ -1,7 +1,7 @@
 //! `ottla diff`: says what applying manifests would do to running clusters, and changes nothing.
 //!
 //! [`ottla_plan::forecast`] predicts. `site` reads the resources and objects, `cluster` plans one cluster with them,
-//! and `pruned` finds the Namespaces and claims that go.
+//! and `pruned` finds the other objects that take records along.
 
 mod cluster;
 mod pruned;
@@ -88,9 +88,9 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<ExitCode> {
         Verdict::Refused => (DESTRUCTIVE, "refused: a part of the change would not be carried out"),
     };
     if arguments.prune {
-        arguments
-            .output
-            .remark("note: only --before notices the resources of a namespace that the files no longer use");
+        arguments.output.remark(
+            "note: only --before notices definitions, PersistentVolumes, and namespaces that the files no longer use",
+        );
     } else if arguments.before.is_empty() {
         arguments.output.remark("note: no resource counts as deleted without --before or --prune");
     }
@@ -128,7 +128,7 @@ fn predict(state: &Path, arguments: &Arguments) -> Result<Effects> {
     if arguments.prune {
         pruned::add_lacking(&site, &manifests, (&namespaces, arguments.selector.as_deref()), &mut effects);
     }
-    if !before.is_empty() && earlier.count() + earlier.objects.len() + earlier.namespaces.len() == 0 {
+    if !before.is_empty() && earlier.count() + earlier.objects.len() + earlier.cluster_wide.len() == 0 {
         effects.add(Kind::Unchecked, "--before", "its files have no resource, so no deletion can be noticed");
     }
     for kafka in commit.clusters() {

@@ -8,12 +8,13 @@ use ottla_client::Settings;
 use ottla_config::{Endpoint, Properties};
 use ottla_crds::raw::Kafka;
 use ottla_model::names;
-use ottla_model::view::Pod;
+use ottla_model::view::{ConfigMap, Pod};
 use ottla_plan::binding::ClientListener;
 use serde_json::Value;
 
 use super::kubernetes::is_inside;
 use crate::kubectl::Kubectl;
+use crate::print::print_error;
 use crate::tunnels::Tunnels;
 
 /// The beginning of the keys, which no client takes.
@@ -31,7 +32,7 @@ pub(crate) struct Route {
     /// The id that the cluster had when the context was saved. Another kubeconfig may have the same names.
     pub(crate) cluster_id: Option<String>,
     /// The listener, if its brokers may advertise other names than those of pods and Services. Only then does a command
-    /// need the right to list ConfigMaps.
+    /// list ConfigMaps.
     pub(crate) listener: Option<String>,
 }
 
@@ -72,26 +73,34 @@ impl Route {
     /// If kubectl fails or finds another cluster than the saved one, or no broker runs.
     pub(crate) fn connection(mut self, bootstrap: Vec<String>, settings: Settings) -> Result<(Vec<String>, Settings)> {
         self.check_cluster()?;
-        let advertised = self.advertised()?;
-        let brokers = match advertised.is_empty() {
-            true => self.brokers(bootstrap)?,
-            false => advertised.iter().map(|(address, _)| address.clone()).collect(),
-        };
-        self.tunnels.advertised.extend(advertised);
+        self.tunnels.advertised = self.advertised();
+        let brokers = self.brokers(bootstrap)?;
         Ok((brokers, Settings { resolver: Some(Arc::new(self.tunnels)), ..settings }))
     }
 
-    /// Returns the address that each running broker advertises for [`Route::listener`], with its pod and its port there.
-    fn advertised(&self) -> Result<Vec<(String, (String, u16))>> {
-        let Some(listener) = &self.listener else { return Ok(Vec::new()) };
+    /// Returns the address that each broker advertises for [`Route::listener`], with its pod and its port there.
+    fn advertised(&self) -> BTreeMap<String, (String, u16)> {
+        let Some(listener) = &self.listener else { return BTreeMap::new() };
         let maps = self.list(&["configmaps", &format!("--selector={}={}", names::CLUSTER, self.kafka)]);
-        let maps = maps.with_context(|| format!("list the ConfigMaps with the addresses of listener {listener}"))?;
-        Ok(self.running_pods()?.iter().filter_map(|pod| advertised_by(pod, listener, &maps)).collect())
+        // The addresses may well be reachable, and an incident is no time to ask for a permission.
+        let maps = maps.unwrap_or_else(|error| {
+            print_error(&format!(
+                "note: listener {listener} is dialed directly; tunnels need its ConfigMaps: {error:#}"
+            ));
+            Vec::new()
+        });
+        let files = maps.iter().flat_map(|map| ConfigMap::of(map).entries());
+        files.filter_map(|(file, text)| advertised_in(file, text, listener)).collect()
     }
 
     /// Replaces the bootstrap Service with its running pods. A tunnel to the Service would lead to only one of them, which
     /// may be the one that hangs.
     fn brokers(&self, bootstrap: Vec<String>) -> Result<Vec<String>> {
+        let advertised = &self.tunnels.advertised;
+        if !advertised.is_empty() {
+            let address = |pod: &String| advertised.iter().find(|(_, (own, _))| own == pod).map(|(address, _)| address);
+            return Ok(self.running_pods()?.iter().filter_map(address).cloned().collect());
+        }
         let service = format!("{}.", names::bootstrap_service(&self.kafka));
         let Some(domain) = bootstrap.first().and_then(|address| address.strip_prefix(&service)) else {
             return Ok(bootstrap);
@@ -136,17 +145,14 @@ impl Route {
     }
 }
 
-/// Reads a pod's address for a listener from its configuration, which is a file of its pool's ConfigMap. The address of a
+/// Reads the address of a listener from a pod's configuration, which is a file of its pool's ConfigMap. The address of a
 /// node port has no host there.
-fn advertised_by(pod: &str, listener: &str, maps: &[Value]) -> Option<(String, (String, u16))> {
-    let files = maps.iter().filter_map(|map| map["data"].as_object()).flatten();
-    files.filter(|(file, _)| file.starts_with(&format!("{pod}."))).find_map(|(_, text)| {
-        let properties = Properties::parse(text.as_str()?).ok()?;
-        properties.get("advertised.listeners")?.split(',').find_map(|entry| {
-            let Endpoint { name, host, port } = Endpoint::parse(entry).ok()?;
-            let own_port: u16 = name.rsplit('-').next()?.parse().ok()?;
-            let is_meant = name == names::listener(listener, own_port) && !host.is_empty();
-            is_meant.then(|| (ottla_client::address(&host, port.into()), (pod.to_owned(), own_port)))
-        })
+fn advertised_in(file: &str, text: &str, listener: &str) -> Option<(String, (String, u16))> {
+    let (pod, _) = file.split_once('.')?;
+    Properties::parse(text).ok()?.get("advertised.listeners")?.split(',').find_map(|entry| {
+        let Endpoint { name, host, port } = Endpoint::parse(entry).ok()?;
+        let own_port: u16 = name.rsplit('-').next()?.parse().ok()?;
+        let is_meant = name == names::listener(listener, own_port) && !host.is_empty();
+        is_meant.then(|| (ottla_client::address(&host, port.into()), (pod.to_owned(), own_port)))
     })
 }

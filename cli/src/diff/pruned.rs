@@ -1,4 +1,5 @@
-//! Finds the Namespaces and claims that a commit prunes. They take records along, and no plan of the operator covers them.
+//! Finds the Namespaces, definitions, claims and volumes that a commit prunes. They take records along, and no plan of the
+//! operator covers them.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ const MARKS: [&str; 3] =
 
 /// Adds those that only the earlier manifests have.
 pub(super) fn add_removed(manifests: &Manifests, earlier: &Manifests, effects: &mut Effects) {
-    earlier.namespaces.iter().for_each(|name| add_namespace(manifests, name, effects));
+    earlier.cluster_wide.iter().for_each(|(kind, name)| add_cluster_wide(manifests, kind, name, effects));
     for (home, object) in &earlier.objects {
         if object.key.kind == ObjectKind::PersistentVolumeClaim {
             add_claim(manifests, home, &object.key.name, effects);
@@ -25,7 +26,7 @@ pub(super) fn add_removed(manifests: &Manifests, earlier: &Manifests, effects: &
     }
 }
 
-/// Adds those that a tool has applied and that the manifests lack, in these namespaces or with the labels of `selector`.
+/// Adds the Namespaces and claims that a tool has applied and that the manifests lack, in these namespaces or with the labels of `selector`.
 pub(super) fn add_lacking(
     site: &Site<'_>,
     manifests: &Manifests,
@@ -38,7 +39,7 @@ pub(super) fn add_lacking(
         for name in applied(claims, &format!("the claims of {home}"), effects) {
             add_claim(manifests, home, &name, effects);
         }
-        if selector.is_none() && !manifests.namespaces.contains(home) {
+        if selector.is_none() && !has(manifests, "Namespace", home) {
             let subject = format!("Namespace {home}");
             // Namespaces often come from another repository than their contents.
             if !applied(site.get(home, &["namespaces", "--", home]), &subject, effects).is_empty() {
@@ -50,7 +51,7 @@ pub(super) fn add_lacking(
     if selector.is_some() {
         let selected = site.get(&site.namespace().unwrap_or_default(), &["namespaces", &option]);
         for name in applied(selected, "the Namespaces", effects) {
-            add_namespace(manifests, &name, effects);
+            add_cluster_wide(manifests, "Namespace", &name, effects);
         }
     }
 }
@@ -63,16 +64,28 @@ fn applied(read: Result<Vec<Value>>, subject: &str, effects: &mut Effects) -> Ve
     });
     let is_applied = |object: &&Value| {
         let mut managers = object["metadata"]["managedFields"].as_array().into_iter().flatten();
-        managers.any(|one| one["operation"] == "Apply" && one["manager"] != names::OPERATOR)
+        let is_tool = |manager: &str| manager != names::OPERATOR && !manager.starts_with("strimzi-");
+        managers.any(|one| one["operation"] == "Apply" && one["manager"].as_str().is_some_and(is_tool))
             || MARKS.iter().any(|key| Meta::of(object).annotation(key).is_some())
     };
     objects.iter().filter(is_applied).filter_map(|one| one["metadata"]["name"].as_str()).map(str::to_owned).collect()
 }
 
-fn add_namespace(manifests: &Manifests, name: &str, effects: &mut Effects) {
-    if !manifests.namespaces.iter().any(|kept| kept == name) {
-        effects.add(Kind::Delete, format!("Namespace {name}"), "is pruned, with all its resources and claims");
+fn add_cluster_wide(manifests: &Manifests, kind: &str, name: &str, effects: &mut Effects) {
+    let is_ours = || ottla_crds::Kind::ALL.iter().any(|kind| name == format!("{}.{}", kind.plural(), kind.group()));
+    let detail = match kind {
+        "Namespace" => "is pruned, with all its resources and claims",
+        "CustomResourceDefinition" if is_ours() => "is pruned, with all resources of its kind",
+        "PersistentVolume" => "is pruned, and may hold records",
+        _ => return,
+    };
+    if !has(manifests, kind, name) {
+        effects.add(Kind::Delete, format!("{kind} {name}"), detail);
     }
+}
+
+fn has(manifests: &Manifests, kind: &str, name: &str) -> bool {
+    manifests.cluster_wide.iter().any(|kept| kept.0 == kind && kept.1 == name)
 }
 
 fn add_claim(manifests: &Manifests, home: &str, name: &str, effects: &mut Effects) {

@@ -53,8 +53,8 @@ pub struct Manifests {
     pub schemas: Vec<SchemaResource>,
     /// Secrets and ConfigMaps, with their namespaces. A [`survey`] adds the other objects that plans look at.
     pub objects: Vec<(String, Object)>,
-    /// The names of the Namespaces, which only a [`survey`] collects.
-    pub namespaces: Vec<String>,
+    /// The kinds and names of the Namespaces, definitions and PersistentVolumes, which only a [`survey`] collects.
+    pub cluster_wide: Vec<(String, String)>,
     /// The remarks about the files and their documents. A document with an error is left out.
     pub remarks: Vec<Remark>,
     origins: Origins,
@@ -233,8 +233,10 @@ impl Manifests {
             };
             self.remarks.extend(why.map(|why| remark(Level::Note, why.to_owned())));
             if target == Target::Kubernetes {
-                let namespace = value["metadata"]["name"].as_str().filter(|_| value["kind"] == "Namespace");
-                self.namespaces.extend(namespace.map(str::to_owned));
+                let named = value["kind"].as_str().zip(value["metadata"]["name"].as_str());
+                let named = named
+                    .filter(|(kind, _)| ["Namespace", "CustomResourceDefinition", "PersistentVolume"].contains(kind));
+                self.cluster_wide.extend(named.map(|(kind, name)| (kind.to_owned(), name.to_owned())));
                 self.objects.extend(object(value));
             }
             return;

@@ -104,8 +104,10 @@ impl Workstation {
             self.check_diff(of_shop, 3, &[of_team], &[]);
             self.run(&format!("cp {file} kept.json"));
             self.check_diff(&format!("kept.json {of_shop}"), 0, &[], &[]);
-            write("ottla-operator");
-            self.check_diff(all, 0, &[], &[]);
+            for operator in ["ottla-operator", "strimzi-kafka-operator"] {
+                write(operator);
+                self.check_diff(all, 0, &[], &[]);
+            }
             self.run(&format!("rm {file}"));
         }
         self.write("forbidden-namespaces", &"");
@@ -166,6 +168,14 @@ fn a_pipeline_learns_what_a_commit_restarts_and_deletes_and_what_could_not_be_ch
     station.run("mkdir -p all/topics && cp kafka.yaml all");
     station.check_diff("all", 4, &["unchecked all/topics skipped"], &[]);
     station.check_pruned_storage();
+    for (kind, name, status) in [
+        ("CustomResourceDefinition", "kafkatopics.kafka.strimzi.io", 3),
+        ("CustomResourceDefinition", "widgets.example.com", 0),
+        ("PersistentVolume", "disk", 3),
+    ] {
+        station.write("old.json", &json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": name}}));
+        station.check_diff("carts.json --before old.json", status, &[], &[]);
+    }
     station.run(": > empty.yaml");
     station.check_diff("carts.json --before empty.yaml", 4, &["no deletion can be noticed"], &[]);
     station.write("other.json", &topic("other", "shop"));
