@@ -29,6 +29,7 @@ const NOT_PROVOKED: &[(&str, &str)] = &[
     ("patch strimzipodsets", "during an adoption; see tests/end-to-end"),
     ("delete strimzipodsets", "during an adoption; see tests/end-to-end"),
     ("delete deployments", "during an adoption; see tests/end-to-end"),
+    ("list events", "while a StatefulSet cannot create a pod; see tests/end-to-end/tests/accidents"),
     ("patch events", "counts an event that repeats"),
     ("create routes/custom-host", "checked by OpenShift, never requested"),
     ("update routes/custom-host", "checked by OpenShift, never requested"),
