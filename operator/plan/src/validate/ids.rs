@@ -19,7 +19,7 @@ use serde_json::Value;
 use super::nodes::replicas_of;
 use crate::adoption;
 use crate::model::{Node, Pool};
-use crate::rules::{detached, ownership};
+use crate::rules::{detached, leftovers, ownership};
 use crate::world::World;
 
 /// More nodes than any pool has. It keeps a huge range from filling memory.
@@ -48,7 +48,7 @@ impl Ids {
         known.extend(adoption::node_ids(kafka.name(), world).filter(|_| adopts));
         let (listed, taken) = (known.keys().cloned().collect(), known.values().copied().collect());
         let mut ids = Ids { known, listed, spare: BTreeSet::new(), claimed_ordinals: BTreeMap::new(), taken };
-        let mut spare = Vec::new();
+        let (mut spare, mut unseen) = (Vec::new(), BTreeSet::new());
         let mut claims =
             Vec::from_iter(world.claims().filter(|(_, claim)| ownership::is_claim_of(kafka.name(), adopts, *claim)));
         // The id of a claim that no plan has seen is a guess, and must not displace one that is recorded.
@@ -59,12 +59,22 @@ impl Ids {
                 spare.push((pod, id));
                 continue;
             }
+            let pool = claim.label(names::POOL_NAME).filter(|pool| world.pool_config(kafka.name(), pool).is_none());
+            if pool.is_some() && [names::NODE_ID, leftovers::LEFT].iter().all(|key| claim.annotation(key).is_none()) {
+                unseen.insert((pool, id, pod));
+                continue;
+            }
             ids.record(&pod, id);
             // The claim of a removed volume is no longer updated.
             if claim.annotation(names::EMPTIED) != Some("true") {
                 let ordinals = detached::parse(claim.annotation(detached::POOL_ORDINALS));
                 ids.claimed_ordinals.entry(pod).or_default().extend(ordinals);
             }
+        }
+        // An earlier Kafka was deleted before it could record these ids. Choosing them in the same order gives the same ids.
+        for (_, ordinal, pod) in unseen {
+            let Node { id, pod, .. } = ids.node(pod, ordinal, &[]);
+            ids.known.insert(pod, id.0);
         }
         for (pod, id) in world.stateful_sets_of(kafka.name()).flat_map(made) {
             ids.record(&pod, id);

@@ -166,3 +166,9 @@ fn a_rename_that_is_reverted_while_the_operator_cordons_the_old_pool_leaves_no_b
         check(Commit::of(&[("dual-temporary", 3)]), &[&founding[..], &renaming, &[Kill(count)]].concat());
     }
 }
+
+#[test]
+fn nodes_whose_ids_differ_from_their_ordinals_get_them_back_although_no_plan_has_seen_their_claims() {
+    let steps = [Run, Apply("brokers-old", 3), Pass, Tick, Tick, PruneKafka, Run, ApplyKafka, Run];
+    check(Commit::of(&[("brokers-old", 1), ("controllers-old", 1)]), &steps);
+}

@@ -39,6 +39,7 @@ pub(super) struct Nodes {
 struct Volume {
     name: String,
     cluster_id: String,
+    node: NodeId,
     /// The quorum whose metadata log it has.
     quorum: Option<usize>,
     /// Whether a user has consented to its loss.
@@ -138,10 +139,11 @@ impl Nodes {
                     self.quorums.push(Quorum { kafka, cluster_id, founder, voters, ..Quorum::default() });
                 }
                 let (name, cluster_id) = (claim.unwrap_or(name).to_owned(), cluster_id.clone());
-                let volume = Volume { name, cluster_id, quorum, is_expendable: claim.is_none() };
+                let volume = Volume { name, cluster_id, node: process.id, quorum, is_expendable: claim.is_none() };
                 self.volumes.insert(process.volume.clone(), volume);
             }
-            if self.volumes[&process.volume].cluster_id == cluster_id {
+            let volume = &self.volumes[&process.volume];
+            if volume.cluster_id == cluster_id && volume.node == process.id {
                 self.processes.insert(name.to_owned(), process);
             }
         }

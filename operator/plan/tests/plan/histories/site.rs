@@ -104,20 +104,13 @@ impl Site {
         self.sync(target.clone());
         self.run()?;
         if !self.nodes.has_volumes(target.name) {
-            self.delete_refused_claims(|_| true)?;
+            self.delete_refused_claims()?;
             self.start_over_if_advised()?;
         }
         // Data may have moved to later pools. A recreated Kafka then asks for those, until they have handed it back.
         if self.state().starts_with("EarlierVolumes") && wider != target {
             self.sync(wider);
             self.run()?;
-            // No pool gets a claim whose node id was never recorded, and is not its ordinal.
-            if self.nodes.lost_quorum(target.name).is_none() {
-                self.delete_refused_claims(|claim| claim.annotation(names::NODE_ID).is_none())?;
-                if self.nodes.lost_quorum(target.name).is_some() {
-                    return Err("the refusal's advice destroys the quorum".to_owned());
-                }
-            }
             self.sync(target.clone());
             self.run()?;
         }
@@ -135,7 +128,7 @@ impl Site {
     }
 
     /// Deletes the claims that a refusal names. This is no consent, so it breaks a rule if they have the last copy of a record.
-    fn delete_refused_claims(&mut self, is_meant: impl Fn(Meta<'_>) -> bool) -> Result<(), String> {
+    fn delete_refused_claims(&mut self) -> Result<(), String> {
         let state = self.state();
         if !state.starts_with("EarlierVolumes") {
             return Ok(());
@@ -143,7 +136,7 @@ impl Site {
         let is_named = |key: &ObjectKey| {
             key.kind == ObjectKind::PersistentVolumeClaim && state.split([' ', ',']).any(|word| word == key.name)
         };
-        for claim in self.keys(|key, body| is_named(key) && is_meant(Meta::of(body))) {
+        for claim in self.keys(|key, _| is_named(key)) {
             self.terminate(claim);
         }
         self.run()
