@@ -113,6 +113,14 @@ impl Workstation {
         self.write("forbidden-namespaces", &"");
         self.check_diff(all, 4, &["a prune cannot be noticed"], &[]);
         self.run("rm forbidden-namespaces");
+        for (kind, name, status) in [
+            ("CustomResourceDefinition", "kafkatopics.kafka.strimzi.io", 3),
+            ("CustomResourceDefinition", "widgets.example.com", 0),
+            ("PersistentVolume", "disk", 3),
+        ] {
+            self.write("old.json", &json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": name}}));
+            self.check_diff("carts.json --before old.json", status, &[], &[]);
+        }
     }
 
     #[track_caller]
@@ -168,14 +176,6 @@ fn a_pipeline_learns_what_a_commit_restarts_and_deletes_and_what_could_not_be_ch
     station.run("mkdir -p all/topics && cp kafka.yaml all");
     station.check_diff("all", 4, &["unchecked all/topics skipped"], &[]);
     station.check_pruned_storage();
-    for (kind, name, status) in [
-        ("CustomResourceDefinition", "kafkatopics.kafka.strimzi.io", 3),
-        ("CustomResourceDefinition", "widgets.example.com", 0),
-        ("PersistentVolume", "disk", 3),
-    ] {
-        station.write("old.json", &json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": name}}));
-        station.check_diff("carts.json --before old.json", status, &[], &[]);
-    }
     station.run(": > empty.yaml");
     station.check_diff("carts.json --before empty.yaml", 4, &["no deletion can be noticed"], &[]);
     station.write("other.json", &topic("other", "shop"));
