@@ -32,6 +32,8 @@ pub struct Datum<'c> {
     pub value: Value,
     /// The name of its Avro type or Protobuf message.
     pub type_name: Option<&'c str>,
+    /// The number of bytes that follow the data. It is 0 for Protobuf and JSON, which have no end of their own.
+    pub unread: usize,
 }
 
 impl Codec {
@@ -45,7 +47,7 @@ impl Codec {
             Rules::Protobuf(types) => types.decode(bytes, &mut Meter::new()),
             Rules::Json(_) => {
                 let text = str::from_utf8(bytes).map_err(|_| Error::invalid("invalid JSON: not UTF-8"))?;
-                Ok(Datum { value: Value::parse(text)?, type_name: None })
+                Ok(Datum { value: Value::parse(text)?, type_name: None, unread: 0 })
             }
         };
         Ok(decoded?)

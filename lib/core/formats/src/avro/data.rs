@@ -14,13 +14,10 @@ impl Schema {
         let root = &self.types[self.root];
         // Confluent's serializer writes a whole value of this type without a length.
         if matches!(root.kind, Kind::Primitive("bytes")) && root.scale().is_none() {
-            return Ok(Datum { value: data::from_bytes(bytes), type_name: None });
+            return Ok(Datum { value: data::from_bytes(bytes), type_name: None, unread: 0 });
         }
         let value = self.read(self.root, &mut bytes, meter, 0)?;
-        if !bytes.is_empty() {
-            return Err(Mismatch::new(format!("{} bytes follow the end of the data", bytes.len())));
-        }
-        Ok(Datum { value, type_name: root.name().map(|name| name.0.as_str()) })
+        Ok(Datum { value, type_name: root.name().map(|name| name.0.as_str()), unread: bytes.len() })
     }
 
     pub(crate) fn encode(&self, value: &Value, meter: &mut Meter) -> Fit<Vec<u8>> {

@@ -119,6 +119,12 @@ fn json_is_refused_only_by_keywords_that_are_checked() {
 }
 
 #[test]
+fn the_bytes_after_avro_data_are_counted() {
+    let codec = codec(Format::Avro, r#""int""#);
+    assert_eq!([&[2][..], &[2, 0, 0]].map(|data| codec.decode(data).unwrap().unread), [0, 2]);
+}
+
+#[test]
 fn hostile_data_is_bounded() {
     let check = |format, schema: &str, data: &[u8], limit: &str| {
         let error = codec(format, schema).decode(data).unwrap_err().to_string();
@@ -127,7 +133,6 @@ fn hostile_data_is_bounded() {
     check(Format::Avro, r#"{"type":"array","items":"null"}"#, &bytes("feffffffffffffffff01"), "more than 400000 parts");
     check(Format::Avro, r#"{"type":"record","name":"R","fields":[{"name":"r","type":"R"}]}"#, &[], "64 levels");
     check(Format::Avro, r#""string""#, &bytes("feffffffffffffffff01"), "end too early");
-    check(Format::Avro, r#""int""#, &[0, 0], "1 bytes follow");
     let nested = (0..63).fold(Vec::new(), |inner: Vec<u8>, _| [&[0x0a, inner.len() as u8], &inner[..]].concat());
     check(Format::Protobuf, "message A { repeated A a = 1; }", &[&[0], &nested[..]].concat(), "64 levels");
     let endless = codec(Format::Json, r##"{"anyOf":[{"$ref":"#"},{"allOf":[{"$ref":"#"},{"type":"null"}]}]}"##);

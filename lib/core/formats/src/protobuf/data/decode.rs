@@ -14,7 +14,7 @@ impl Types {
             _ => Vec::new(),
         };
         let id = self.roots.get(&path).ok_or_else(|| Mismatch::new("the message indexes name no message"))?;
-        Ok(Datum { value: self.message(*id, bytes, meter, 0)?, type_name: Some(&self.messages[id].name) })
+        Ok(Datum { value: self.message(*id, bytes, meter, 0)?, type_name: Some(&self.messages[id].name), unread: 0 })
     }
 
     fn message(&self, id: Id, bytes: &[u8], meter: &mut Meter, depth: usize) -> Fit<Value> {
