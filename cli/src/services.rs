@@ -70,6 +70,7 @@ pub(crate) struct ConnectOptions {
 }
 
 /// The options of either service.
+#[derive(Default)]
 struct Given<'o> {
     /// The option that takes the URL. The names of the others begin with it.
     option: &'static str,
@@ -99,11 +100,7 @@ impl RegistryOptions {
             cert: self.registry_cert.as_deref(),
             key: self.registry_key.as_deref(),
         };
-        let keys = given.reachable("schema registry", target, |route| match (stored(target)?, route) {
-            (Some(client), Some(route)) if registry_in(&client).is_empty() => kubernetes::registries(route, &client),
-            (Some(client), _) => Ok(registry_in(&client)),
-            (None, _) => local::registries(state, target),
-        })?;
+        let keys = given.reachable("schema registry", target, |route| registries(state, target, route))?;
         let properties: Properties = keys.iter().map(|(key, value)| (format!("registry.{key}"), value)).collect();
         Ok(Services::read(&properties)?.registry.expect("the keys have a URL"))
     }
@@ -135,6 +132,19 @@ impl ConnectOptions {
     }
 }
 
+/// Returns the URL of the cluster's registry of this name. Without a name, it returns that of its only registry, if any.
+///
+/// # Errors
+/// If no registry has the name, or several are possible.
+pub(crate) fn registry_url(state: &Path, target: &Target, name: Option<&str>) -> Result<Option<String>> {
+    let known = registries(state, target, target.route()?.as_ref())?;
+    if known.is_empty() && name.is_none() {
+        return Ok(None);
+    }
+    let keys = Given { option: "--registry", place: name, ..Given::default() }.choose("schema registry", &known)?;
+    Ok(keys.get("url").and_then(|urls| urls.split(',').next()).map(|url| url.trim().to_owned()))
+}
+
 /// Adds the next step to the error of a call, if there is a usual one. `option` is the one that takes the service's URL.
 pub(crate) fn with_hint(error: anyhow::Error, option: &str) -> anyhow::Error {
     let hint = match error.downcast_ref::<RestError>() {
@@ -157,6 +167,17 @@ pub(crate) fn read_input(file: &Path) -> Result<String> {
 /// Like [`read_input`], with another limit.
 pub(crate) fn read_input_at_most(file: &Path, bytes_max: u64) -> Result<String> {
     ottla_local::input::read(file, bytes_max).with_context(|| format!("read {}", file.display()))
+}
+
+/// Like [`read_input`], for Java's properties, which may be Latin-1. JSON in their place may not.
+pub(crate) fn read_properties(file: &Path) -> Result<String> {
+    let read = || {
+        let bytes = ottla_local::input::bytes(file, ottla_text::FILE_BYTES_MAX)?;
+        let is_json = bytes.trim_ascii_start().starts_with(b"{");
+        let text = if is_json { ottla_text::decode(&bytes) } else { ottla_text::decode_properties(&bytes) };
+        text.map(String::from)
+    };
+    read().with_context(|| format!("read {}", file.display()))
 }
 
 impl Given<'_> {
@@ -246,6 +267,14 @@ impl Given<'_> {
             keys.set("ssl.keystore.key.location", file);
         }
         Ok(())
+    }
+}
+
+fn registries(state: &Path, target: &Target, route: Option<&Route>) -> Result<Known> {
+    match (stored(target)?, route) {
+        (Some(client), Some(route)) if registry_in(&client).is_empty() => kubernetes::registries(route, &client),
+        (Some(client), _) => Ok(registry_in(&client)),
+        (None, _) => local::registries(state, target),
     }
 }
 

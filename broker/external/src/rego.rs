@@ -68,11 +68,12 @@ impl Rego {
         }
     }
 
-    /// Loads the file if it differs from the text that was last seen, and returns its text.
+    /// Loads the file if it differs from the text that was last seen, and returns its text, or why it cannot be read.
     fn reload(&self, seen: &str) -> String {
-        let text = ottla_text::read(&self.file).unwrap_or_default();
+        let read = ottla_text::read(&self.file).with_context(|| format!("{SETTING}: read {}", self.file));
+        let text = read.as_ref().map_or_else(|error| format!("{error:#}"), String::clone);
         if text != seen {
-            match compile(&self.file, &self.rule, &text) {
+            match read.and_then(|text| compile(&self.file, &self.rule, &text)) {
                 Ok(policy) => {
                     let mut loaded = self.loaded.lock();
                     *loaded = (loaded.0 + 1, policy);

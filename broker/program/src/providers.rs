@@ -25,7 +25,8 @@ fn read(source: Source<'_>) -> Result<String, String> {
             ottla_text::read_secret(&path, ottla_text::FILE_BYTES_MAX).map_err(|why| failed(&path, why))
         }
         Source::Property(path, key) => {
-            let text = ottla_text::read(path).map_err(|why| failed(path, why))?;
+            let text =
+                ottla_text::read_properties(path, ottla_text::FILE_BYTES_MAX).map_err(|why| failed(path, why))?;
             let mut properties = Properties::parse(&text).map_err(|why| why.to_string())?;
             properties.remove(key).ok_or_else(|| "the file does not have this key".to_owned())
         }

@@ -131,7 +131,7 @@ fn with_jaas_file(
     }
 }
 
-/// Reads a text file that a user wrote: settings, login modules or a password.
+/// Reads a text file that a user wrote: login modules, certificates or a password.
 ///
 /// # Errors
 /// If the file cannot be read.
@@ -144,7 +144,9 @@ pub(crate) fn read_text(path: &Path) -> Result<String> {
 /// # Errors
 /// If the file cannot be read or has a malformed escape.
 pub(crate) fn read(path: &Path) -> Result<Properties> {
-    Properties::parse(&read_text(path)?).with_context(|| format!("read {}", path.display()))
+    let attempt = || format!("read {}", path.display());
+    let text = ottla_text::read_properties(path, ottla_text::FILE_BYTES_MAX).with_context(attempt)?;
+    Properties::parse(&text).with_context(attempt)
 }
 
 /// Reads a `server.properties`, resolves its placeholders, and adds the JAAS file that `KAFKA_OPTS` names.

@@ -7,7 +7,7 @@ use clap::Args;
 use ottla_config::Properties;
 use serde_json::{Map, Value, json};
 
-use crate::services::read_input;
+use crate::services::read_properties;
 
 #[derive(Debug, Args)]
 pub(super) struct Definition {
@@ -35,7 +35,7 @@ impl Definition {
     /// Returns the connector's name, and the body of the request that creates it.
     pub(super) fn read(&self) -> Result<(String, Value)> {
         let mut body = match &self.file {
-            Some(file) => parse(&read_input(file)?).with_context(|| file.display().to_string())?,
+            Some(file) => parse(&read_properties(file)?).with_context(|| file.display().to_string())?,
             None => json!({"config": {}}),
         };
         for setting in &self.config {

@@ -1,14 +1,13 @@
 //! Splits the input of `ottla produce` into records as its bytes arrive: at line ends, at a delimiter, or not at all.
 
 use anyhow::{Result, ensure};
-use ottla_text::Lines;
+use ottla_text::{Lines, Stream};
 
 use crate::print::print_error;
 
 /// The longest record. By default, a broker closes the connection on a request above 100 MiB, which looks like an outage.
 const RECORD_BYTES_MAX: usize = 99 << 20;
-const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
-const MARKS: [&[u8]; 3] = [UTF8_MARK, b"\xff\xfe", b"\xfe\xff"];
+const CONVERTED: &str = "the input is UTF-16, and is sent as UTF-8; --raw sends its bytes";
 
 /// The input that has not been returned as records yet.
 pub(super) enum Splitter {
@@ -21,6 +20,7 @@ pub(super) enum Splitter {
 pub(super) struct Pieces {
     delimiter: Option<Vec<u8>>,
     is_raw: bool,
+    stream: Stream,
     bytes: Vec<u8>,
     /// The start of the next record in `bytes`.
     start: usize,
@@ -28,7 +28,7 @@ pub(super) struct Pieces {
     searched: usize,
     /// The number of line feeds before `start`.
     feeds: usize,
-    is_past_mark: bool,
+    has_begun: bool,
     has_ended: bool,
     is_exhausted: bool,
 }
@@ -39,7 +39,12 @@ impl Splitter {
         match delimiter {
             Some(b"\n") if is_raw => Splitter::Lines(Lines::raw(RECORD_BYTES_MAX)),
             Some(b"\n") => Splitter::Lines(Lines::new(RECORD_BYTES_MAX)),
-            _ => Splitter::Pieces(Pieces { delimiter: delimiter.map(<[u8]>::to_vec), is_raw, ..Pieces::default() }),
+            _ => Splitter::Pieces(Pieces {
+                delimiter: delimiter.map(<[u8]>::to_vec),
+                is_raw,
+                stream: if is_raw { Stream::raw() } else { Stream::default() },
+                ..Pieces::default()
+            }),
         }
     }
 
@@ -48,7 +53,7 @@ impl Splitter {
             Splitter::Lines(lines) => lines.push(bytes),
             Splitter::Pieces(pieces) => {
                 pieces.bytes.drain(..std::mem::take(&mut pieces.start));
-                pieces.bytes.extend_from_slice(bytes);
+                pieces.stream.push(bytes, false, &mut pieces.bytes);
             }
         }
     }
@@ -57,7 +62,11 @@ impl Splitter {
     pub(super) fn end(&mut self) {
         match self {
             Splitter::Lines(lines) => lines.end(),
-            Splitter::Pieces(pieces) => pieces.has_ended = true,
+            Splitter::Pieces(pieces) => {
+                if !std::mem::replace(&mut pieces.has_ended, true) {
+                    pieces.stream.push(&[], true, &mut pieces.bytes);
+                }
+            }
         }
     }
 
@@ -68,8 +77,8 @@ impl Splitter {
             Splitter::Pieces(pieces) => return pieces.next_record(),
         };
         let Some(line) = lines.next_line()? else { return Ok(None) };
-        if let (1, Some(encoding)) = (lines.number(), lines.converted_from()) {
-            print_error(&format!("the input is {encoding}, and is sent as UTF-8; --raw sends its bytes"));
+        if lines.number() == 1 && lines.is_utf16() {
+            print_error(CONVERTED);
         }
         Ok(Some((line, lines.number())))
     }
@@ -77,7 +86,7 @@ impl Splitter {
 
 impl Pieces {
     fn next_record(&mut self) -> Result<Option<(Vec<u8>, usize)>> {
-        if self.is_exhausted || !self.read_mark()? {
+        if self.is_exhausted {
             return Ok(None);
         }
         let rest = &self.bytes[self.start..];
@@ -91,11 +100,17 @@ impl Pieces {
             "the record at line {} is longer than the limit of {RECORD_BYTES_MAX} bytes",
             self.feeds + 1
         );
+        let feeds = |bytes: &[u8]| bytes.iter().filter(|byte| **byte == b'\n').count();
+        if found.is_none() {
+            self.stream.check(|| self.feeds + 1 + feeds(rest))?;
+        }
         if found.is_none() && !self.has_ended {
             self.searched = length.saturating_sub(2 * self.delimiter.as_ref().map_or(0, Vec::len));
             return Ok(None);
         }
-        let feeds = |bytes: &[u8]| bytes.iter().filter(|byte| **byte == b'\n').count();
+        if !std::mem::replace(&mut self.has_begun, true) && self.stream.is_utf16() {
+            print_error(CONVERTED);
+        }
         let mut record = rest[..length].to_vec();
         let line = self.feeds + 1 + feeds(&record[..length - record.trim_ascii_start().len()]);
         self.feeds += feeds(&rest[..length + width]);
@@ -108,31 +123,6 @@ impl Pieces {
         }
         let is_absent = self.is_exhausted && record.is_empty() && self.delimiter.is_some();
         Ok((!is_absent).then_some((record, line)))
-    }
-
-    /// Removes a byte order mark. Returns `false` while that needs more input: UTF-16 is converted as a whole.
-    fn read_mark(&mut self) -> Result<bool> {
-        if self.is_raw || self.is_past_mark {
-            return Ok(true);
-        }
-        if self.bytes.starts_with(UTF8_MARK) {
-            self.start = UTF8_MARK.len();
-        } else if MARKS.iter().any(|mark| self.bytes.starts_with(mark) || mark.starts_with(&self.bytes)) {
-            ensure!(
-                self.bytes.len() <= RECORD_BYTES_MAX,
-                "the input is UTF-16, and longer than the limit of {RECORD_BYTES_MAX} bytes; save it as UTF-8"
-            );
-            if !self.has_ended {
-                return Ok(false);
-            }
-            let converted = ottla_text::unmarked(&self.bytes)?.into_owned();
-            if converted != self.bytes {
-                print_error("the input has a byte order mark, and is sent as UTF-8; --raw sends its bytes");
-            }
-            self.bytes = converted;
-        }
-        self.is_past_mark = true;
-        Ok(true)
     }
 }
 

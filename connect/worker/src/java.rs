@@ -51,7 +51,7 @@ pub fn find_replication_factor(file: &Path) -> Result<Option<i16>> {
 }
 
 fn ask_brokers<T>(file: &Path, ask: impl AsyncFnOnce(&mut Admin, &Endpoint, &Config) -> Result<T>) -> Result<T> {
-    let all = Properties::parse(&ottla_text::read(file)?)?;
+    let all = Properties::parse(&ottla_text::read_properties(file, ottla_text::FILE_BYTES_MAX)?)?;
     let written: Properties =
         all.iter().filter(|(key, _)| CONNECTION_KEYS.iter().any(|start| key.starts_with(start))).collect();
     let config = to_config(&Providers::read(&written)?.resolve(&written, program::read_source)?);

@@ -45,7 +45,7 @@ impl Levels {
     pub(crate) fn start(file: PathBuf) -> Result<Levels> {
         let log = Log::start(std::io::stderr, &LogLevels::default(), LogFormat::Text, Scopes::Unused)?;
         let levels = Levels { loggers: Arc::default(), log, file };
-        levels.load(&ottla_text::read(&levels.file).unwrap_or_default());
+        levels.load(&ottla_text::read_properties(&levels.file, ottla_text::FILE_BYTES_MAX).unwrap_or_default());
         Ok(levels)
     }
 

@@ -45,7 +45,8 @@ impl WorkerProperties {
                 None => {}
             }
         }
-        let text = ottla_text::read(path).with_context(|| format!("read {}", path.display()))?;
+        let text = ottla_text::read_properties(path, ottla_text::FILE_BYTES_MAX);
+        let text = text.with_context(|| format!("read {}", path.display()))?;
         let (all, written) = (to_config(&file), to_config(&Properties::parse(&text)?));
         let invalid = |why: &str| anyhow!(conceal(why, &written, &all));
         let settings = WorkerSettings::read(&file).map_err(|why| invalid(&why))?;

@@ -58,7 +58,8 @@ impl Store {
     /// Opens the store that a properties file describes with the keys of tiered storage.
     pub fn open(file: &Path) -> Result<Store> {
         let open = || {
-            let (properties, mut unread) = (Properties::parse(&ottla_text::read(file)?)?, Warnings::new());
+            let text = ottla_text::read_properties(file, ottla_text::FILE_BYTES_MAX)?;
+            let (properties, mut unread) = (Properties::parse(&text)?, Warnings::new());
             let config = StoreConfig::read(&properties, "", &mut unread)?;
             let is_used = |key: &str| {
                 let is_known = key.starts_with("storage.")

@@ -49,7 +49,7 @@ pub fn run(
         return ExitCode::FAILURE;
     };
     let levels = arguments.config_file.with_file_name("log4j2.properties");
-    set_levels(&log, &ottla_text::read(&levels).unwrap_or_default(), loggers);
+    set_levels(&log, &ottla_text::read_properties(&levels, ottla_text::FILE_BYTES_MAX).unwrap_or_default(), loggers);
     let serve = || {
         let properties = load(&arguments.config_file)?;
         raise_file_limit();
@@ -76,7 +76,8 @@ pub fn run(
 /// # Errors
 /// If the file cannot be read, a provider is not built in, or a placeholder cannot be resolved.
 pub fn load(path: &Path) -> Result<Properties> {
-    parse(path, &ottla_text::read(path).with_context(|| format!("read {}", path.display()))?)
+    let text = ottla_text::read_properties(path, ottla_text::FILE_BYTES_MAX);
+    parse(path, &text.with_context(|| format!("read {}", path.display()))?)
 }
 
 /// Like [`load`], for a file that has been read.
@@ -100,7 +101,7 @@ pub fn read_source(source: Source<'_>) -> Result<String, String> {
         }
         Source::File(path) => ottla_text::read_secret(&path, FILE_BYTES_MAX).map_err(|why| failed(&path, why)),
         Source::Property(path, key) => {
-            let text = ottla_text::read_at_most(path, FILE_BYTES_MAX).map_err(|why| failed(path, why))?;
+            let text = ottla_text::read_properties(path, FILE_BYTES_MAX).map_err(|why| failed(path, why))?;
             let mut properties = Properties::parse(&text).map_err(|why| why.to_string())?;
             properties.remove(key).ok_or_else(|| "the file does not have this key".to_owned())
         }

@@ -1,6 +1,7 @@
 //! Notices changes of a file of settings by reading it periodically. The kubelet replaces the files of a mounted
 //! ConfigMap through a link further up their path, which file notifications miss.
 
+use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -12,22 +13,34 @@ const INTERVAL: Duration = Duration::from_secs(2);
 pub struct FollowedFile {
     path: PathBuf,
     seen: Option<String>,
+    /// Whether the file was no text at the last read, which is logged once.
+    is_invalid: bool,
 }
 
 impl FollowedFile {
     /// Follows a file that has not been read yet.
     pub fn new(path: PathBuf) -> FollowedFile {
-        FollowedFile { path, seen: None }
+        FollowedFile { path, seen: None, is_invalid: false }
     }
 
     /// Waits until the file has another text than the last one returned. A missing or unreadable file is no change.
     pub async fn next(&mut self) -> String {
         loop {
             let path = self.path.clone();
-            if let Ok(Ok(text)) = tokio::task::spawn_blocking(|| ottla_text::read(path)).await
-                && self.seen.as_ref() != Some(&text)
-            {
-                return self.seen.insert(text).clone();
+            let read =
+                tokio::task::spawn_blocking(|| ottla_text::read_properties(path, ottla_text::FILE_BYTES_MAX)).await;
+            match read.unwrap_or_else(|error| Err(error.into())) {
+                Ok(text) => {
+                    self.is_invalid = false;
+                    if self.seen.as_ref() != Some(&text) {
+                        return self.seen.insert(text).clone();
+                    }
+                }
+                Err(why) if why.kind() == ErrorKind::InvalidData && !self.is_invalid => {
+                    self.is_invalid = true;
+                    tracing::warn!("{} has no effect: {why}", self.path.display());
+                }
+                Err(_) => {}
             }
             tokio::time::sleep(INTERVAL).await;
         }

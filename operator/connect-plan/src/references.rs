@@ -3,6 +3,7 @@
 //! A missing object or entry refuses the resource before any worker is restarted. Kubernetes would notice it only in
 //! the new pod, after the old one is gone.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use aws_lc_rs::digest::{Context, SHA256};
@@ -72,8 +73,18 @@ impl<'a> References<'a> {
 
     /// Returns the text of a ConfigMap's entry.
     pub fn text(&mut self, entry: &ConfigMapEntry, field: &str) -> Option<String> {
+        self.decoded(entry, field, ottla_text::decode)
+    }
+
+    /// Like [`References::text`], with the decoder of the entry's format.
+    pub(crate) fn decoded(
+        &mut self,
+        entry: &ConfigMapEntry,
+        field: &str,
+        decode: fn(&[u8]) -> std::io::Result<Cow<'_, str>>,
+    ) -> Option<String> {
         let (object, key) = (ObjectKind::ConfigMap.named(&entry.config_map), &entry.key);
-        match ottla_text::decode(&self.entry(&object, key, field)?) {
+        match decode(&self.entry(&object, key, field)?) {
             Ok(text) => Some(text.into_owned()),
             Err(why) => {
                 self.complain(&object, key, format!("{field}: the entry \"{key}\" of {object} is no text: {why}"));

@@ -295,7 +295,12 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Returns the first of these entries that a user's ConfigMap has. The error says what to do.
-    pub(crate) fn config_map_entry(&self, name: &str, keys: &[&str]) -> Result<String, String> {
+    pub(crate) fn config_map_entry(
+        &self,
+        name: &str,
+        keys: &[&str],
+        decode: fn(&[u8]) -> std::io::Result<Cow<'_, str>>,
+    ) -> Result<String, String> {
         // An invalid name must not become part of a URL.
         if !ottla_model::names::is_valid(name) {
             return Err(format!("valueFrom.configMapKeyRef.name must name a ConfigMap (got {name:?}); correct it"));
@@ -310,7 +315,7 @@ impl<'a> Inquiry<'a> {
             Some(text) => Some(Ok(text.to_owned())),
             None => {
                 let ByteString(bytes) = serde_json::from_value(found["binaryData"][key].clone()).ok()?;
-                let text = ottla_text::decode(&bytes).map(Cow::into_owned);
+                let text = decode(&bytes).map(Cow::into_owned);
                 Some(text.map_err(|why| format!("the entry {key:?} of {object} is no text: {why}")))
             }
         });

@@ -28,7 +28,8 @@ pub(crate) struct LogSettings {
 pub(crate) fn start(settings: LogSettings) -> Result<impl Future<Output = ()>> {
     let log = Log::start(std::io::stdout, &settings.levels, settings.format, Scopes::Used)?;
     // The first lines have the right format already.
-    let first = settings.file.as_ref().and_then(|path| ottla_text::read(path).ok());
+    let first =
+        settings.file.as_ref().and_then(|path| ottla_text::read_properties(path, ottla_text::FILE_BYTES_MAX).ok());
     first.iter().for_each(|text| apply(&log, &settings, text));
     Ok(async move {
         let Some(mut file) = settings.file.clone().map(FollowedFile::new) else { return };

@@ -1,4 +1,4 @@
-//! Programs read their users' files through `ottla_text`, which knows byte order marks, UTF-16 and Latin-1.
+//! Programs read their users' files through `ottla_text`, which knows byte order marks and UTF-16.
 
 use anyhow::Result;
 

@@ -10,7 +10,7 @@ use std::io::{Error, ErrorKind, Read, Result};
 use std::path::Path;
 use std::sync::Once;
 
-use crate::encoding::{MARK, decode, decode_secret};
+use crate::encoding::{MARK, decode, decode_properties, decode_secret};
 
 /// The size of the largest text file. It holds a plan for a million partitions, and stops the reading of a device.
 pub const FILE_BYTES_MAX: u64 = 256 << 20;
@@ -28,7 +28,15 @@ pub fn read(path: impl AsRef<Path>) -> Result<String> {
 /// # Errors
 /// See [`read`].
 pub fn read_at_most(path: impl AsRef<Path>, bytes_max: u64) -> Result<String> {
-    Ok(decode(&bytes(File::open(path)?, bytes_max)?)?.into_owned())
+    Ok(decode(&read_bytes(File::open(path)?, bytes_max)?)?.into_owned())
+}
+
+/// Returns the text of a properties file, as [`decode_properties`] reads it.
+///
+/// # Errors
+/// If the file cannot be read, is larger than `bytes_max`, or is no text.
+pub fn read_properties(path: impl AsRef<Path>, bytes_max: u64) -> Result<String> {
+    Ok(decode_properties(&read_bytes(File::open(path)?, bytes_max)?)?.into_owned())
 }
 
 /// Returns the text of a file that holds one secret, as [`decode_secret`] reads it. Warns of a mark that stays in it.
@@ -38,7 +46,7 @@ pub fn read_at_most(path: impl AsRef<Path>, bytes_max: u64) -> Result<String> {
 pub fn read_secret(path: &Path, bytes_max: u64) -> Result<String> {
     /// Programs read their secrets again and again, and may do so before their log has started.
     static WARNING: Once = Once::new();
-    let text = decode_secret(&bytes(File::open(path)?, bytes_max)?)?.into_owned();
+    let text = decode_secret(&read_bytes(File::open(path)?, bytes_max)?)?.into_owned();
     if text.starts_with(MARK) && tracing::enabled!(tracing::Level::WARN) {
         WARNING.call_once(|| {
             tracing::warn!(
@@ -50,7 +58,11 @@ pub fn read_secret(path: &Path, bytes_max: u64) -> Result<String> {
     Ok(text)
 }
 
-fn bytes(input: impl Read, bytes_max: u64) -> Result<Vec<u8>> {
+/// Returns all bytes of an input.
+///
+/// # Errors
+/// If it cannot be read, or is larger than `bytes_max`.
+pub fn read_bytes(input: impl Read, bytes_max: u64) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     if bytes_max < input.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes)? as u64 {
         return Err(Error::new(ErrorKind::FileTooLarge, format!("it is larger than {bytes_max} bytes")));
@@ -75,6 +87,6 @@ mod tests {
 
     #[test]
     fn an_endless_input_is_refused() {
-        assert_eq!(bytes(std::io::repeat(b'x'), 1000).unwrap_err().kind(), ErrorKind::FileTooLarge);
+        assert_eq!(read_bytes(std::io::repeat(b'x'), 1000).unwrap_err().kind(), ErrorKind::FileTooLarge);
     }
 }

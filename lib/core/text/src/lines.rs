@@ -5,53 +5,47 @@
 
 use std::io::Result;
 
-use crate::encoding::{Encoding, MARK, MARKS, invalid};
+use crate::encoding::{MARK, invalid};
+use crate::stream::Stream;
 
 /// The bytes of a stream that have not been returned as lines yet.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Lines {
+    stream: Stream,
     bytes: Vec<u8>,
     /// The start of the next line in `bytes`.
     start: usize,
     /// The length of that line's part that has no line feed. Searching it again would take quadratic time.
     searched: usize,
-    mode: Mode,
+    /// Marks and carriage returns are data.
+    is_raw: bool,
     has_ended: bool,
     number: usize,
     line_bytes_max: usize,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Mode {
-    /// The bytes so far could be the start of a mark.
-    Undecided,
-    Marked(Encoding),
-    Unmarked,
-    /// Marks and carriage returns are data.
-    Raw,
-}
-
 impl Lines {
     /// Returns a splitter that refuses lines with more bytes than the limit.
     pub fn new(line_bytes_max: usize) -> Lines {
-        let mode = Mode::Undecided;
-        Lines { bytes: Vec::new(), start: 0, searched: 0, mode, has_ended: false, number: 0, line_bytes_max }
+        Lines { line_bytes_max, ..Lines::default() }
     }
 
     /// Like [`Lines::new`], for a splitter that removes nothing but line feeds.
     pub fn raw(line_bytes_max: usize) -> Lines {
-        Lines { mode: Mode::Raw, ..Lines::new(line_bytes_max) }
+        Lines { stream: Stream::raw(), is_raw: true, ..Lines::new(line_bytes_max) }
     }
 
     /// Adds the next bytes of the stream.
     pub fn push(&mut self, bytes: &[u8]) {
         self.bytes.drain(..std::mem::take(&mut self.start));
-        self.bytes.extend_from_slice(bytes);
+        self.stream.push(bytes, false, &mut self.bytes);
     }
 
     /// Marks the end of the stream, which also ends its last line.
     pub fn end(&mut self) {
-        self.has_ended = true;
+        if !std::mem::replace(&mut self.has_ended, true) {
+            self.stream.push(&[], true, &mut self.bytes);
+        }
     }
 
     /// Returns the number of the latest line, counted from 1.
@@ -59,66 +53,39 @@ impl Lines {
         self.number
     }
 
-    /// Returns the name of the encoding from which lines are converted to UTF-8, if they are.
-    pub fn converted_from(&self) -> Option<&'static str> {
-        match self.mode {
-            Mode::Marked(encoding) if encoding != Encoding::Utf8 => Some(encoding.name()),
-            _ => None,
-        }
+    /// Returns whether the lines are converted from UTF-16.
+    pub fn is_utf16(&self) -> bool {
+        self.stream.is_utf16()
     }
 
     /// Returns the next complete line without its end, or `None` if there is none yet.
     ///
     /// # Errors
-    /// If the line is too long, even if its end has not arrived, or if it is damaged UTF-16.
+    /// If the line is too long, even if its end has not arrived, or if it follows a mark and is no text.
     pub fn next_line(&mut self) -> Result<Option<Vec<u8>>> {
-        self.read_mark();
-        let encoding = match self.mode {
-            Mode::Undecided => return Ok(None),
-            Mode::Marked(encoding) => encoding,
-            Mode::Unmarked | Mode::Raw => Encoding::Utf8,
-        };
-        let (rest, feed, number) = (&self.bytes[self.start..], encoding.line_feed(), self.number + 1);
-        // In UTF-16, the byte of a line feed also occurs in other characters.
-        let mut units = memchr::memchr_iter(b'\n', &rest[self.searched..])
-            .map(|place| (self.searched + place) / feed.len() * feed.len());
-        let end = units.find(|unit| rest[*unit..].starts_with(feed));
+        let (rest, number) = (&self.bytes[self.start..], self.number + 1);
+        let end = memchr::memchr(b'\n', &rest[self.searched..]).map(|place| self.searched + place);
         let length = end.unwrap_or(rest.len());
         if self.line_bytes_max < length {
             return Err(invalid(format!("line {number} is longer than the limit of {} bytes", self.line_bytes_max)));
         }
-        if end.is_none() && (!self.has_ended || rest.is_empty()) {
-            self.searched = length / feed.len() * feed.len();
-            return Ok(None);
+        if end.is_none() {
+            self.stream.check(|| number)?;
+            if !self.has_ended || rest.is_empty() {
+                self.searched = length;
+                return Ok(None);
+            }
         }
-        let mut line = match encoding {
-            Encoding::Utf8 => rest[..length].to_vec(),
-            _ => encoding.decode(&rest[..length]).map_err(|why| invalid(format!("line {number}: {why}")))?.into_bytes(),
-        };
-        if self.mode != Mode::Raw {
+        let mut line = rest[..length].to_vec();
+        if !self.is_raw {
             line.pop_if(|last| *last == b'\r');
         }
-        if self.mode == Mode::Marked(Encoding::Utf8) && line.contains(&0) {
-            return Err(invalid(format!("line {number} has a zero byte, so it is partly UTF-16; save it as UTF-8")));
-        }
-        if matches!(self.mode, Mode::Marked(_)) && line.starts_with(MARK.as_bytes()) {
+        if self.stream.is_marked() && line.starts_with(MARK.as_bytes()) {
             line.drain(..MARK.len());
         }
-        self.start += end.map_or(length, |end| end + feed.len());
+        self.start += end.map_or(length, |end| end + 1);
         (self.searched, self.number) = (0, number);
         Ok(Some(line))
-    }
-
-    /// Decides the mode, once the first bytes allow it. No mark contains a line feed, so this never delays a line.
-    fn read_mark(&mut self) {
-        let may_follow = |mark: &[u8]| self.bytes.len() < mark.len() && mark.starts_with(&self.bytes);
-        if self.mode != Mode::Undecided || (!self.has_ended && MARKS.iter().any(|(mark, _)| may_follow(mark))) {
-            return;
-        }
-        (self.mode, self.start) = match Encoding::announced(&self.bytes) {
-            Some((encoding, rest)) => (Mode::Marked(encoding), self.bytes.len() - rest.len()),
-            None => (Mode::Unmarked, 0),
-        };
     }
 }
 
@@ -193,6 +160,9 @@ mod tests {
 
     #[test]
     fn a_damaged_line_is_named() {
-        check(b"\xff\xfea\0\n\0b", &[b"a", b"line 2: it begins as UTF-16, but is not valid UTF-16; save it as UTF-8"]);
+        check(b"\xff\xfea\0\n\0b", &[b"a", b"line 2 is not valid UTF-16LE; save it as UTF-8"]);
+        let zero = |line| crate::encoding::zero_byte(line).to_string().into_bytes();
+        check(b"\xef\xbb\xbf\xe9\nb\0\n\0", &[b"\xe9", &zero(2)]);
+        check(b"\xff\xfe\0\0a\0\0\0\n\0\0\0", &[&zero(1)]);
     }
 }

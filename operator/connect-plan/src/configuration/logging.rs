@@ -43,7 +43,9 @@ pub fn file(
         }
         Logging::External(entry) => entry,
     };
-    let Some(file) = references.text(entry, "spec.logging") else { return text(&all) };
+    let Some(file) = references.decoded(entry, "spec.logging", ottla_text::decode_properties) else {
+        return text(&all);
+    };
     let parsed = ottla_config::Properties::parse(&file).unwrap_or_default();
     if parsed.iter().any(|(key, _)| key.starts_with("log4j.")) {
         let message = format!(

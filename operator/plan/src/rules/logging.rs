@@ -140,7 +140,7 @@ impl Section {
 /// Reads the properties in a ConfigMap. The error says what to do.
 fn external(name: &str, key: Option<&str>, inquiry: &Inquiry<'_>) -> Result<Properties, String> {
     let keys = key.map_or(vec!["log4j2.properties", "log4j.properties"], |key| vec![key]);
-    let text = inquiry.config_map_entry(name, &keys)?;
+    let text = inquiry.config_map_entry(name, &keys, ottla_text::decode_properties)?;
     Properties::parse(&text)
         .map_err(|error| format!("ConfigMap {name} holds no valid properties ({error}); correct it"))
 }

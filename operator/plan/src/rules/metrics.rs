@@ -89,10 +89,12 @@ pub(crate) fn decide(
     let wanted = match source {
         Source::AllowList(entries) => allow_list(entries).map_err(|why| (Reason::Configuration, why)),
         Source::Inline(text) => rules(spec, text, "", inquiry, &mut warn),
-        Source::External { config_map, key } => match inquiry.config_map_entry(config_map, &[key]) {
-            Ok(text) => rules(spec, &text, &format!("in ConfigMap {config_map}, "), inquiry, &mut warn),
-            Err(why) => Err((Reason::MissingResource, why)),
-        },
+        Source::External { config_map, key } => {
+            match inquiry.config_map_entry(config_map, &[key], ottla_text::decode) {
+                Ok(text) => rules(spec, &text, &format!("in ConfigMap {config_map}, "), inquiry, &mut warn),
+                Err(why) => Err((Reason::MissingResource, why)),
+            }
+        }
     };
     let spelling = wanted.unwrap_or_else(|(reason, why)| {
         warn(reason, format!("{why}; the metrics keep their names until then"));
