@@ -255,6 +255,13 @@ fn load_config(options: &Serve) -> Result<BrokerConfig> {
     for warning in warnings {
         tracing::warn!("{warning}");
     }
+    let (Limits { frame_bytes_max, frame_key, .. }, message_bytes_max) =
+        (Limits::of(&config), config.topic_defaults.message_bytes_max);
+    if frame_bytes_max < message_bytes_max as usize {
+        tracing::warn!(
+            "message.max.bytes is {message_bytes_max}, but a request may have only {frame_bytes_max} bytes; raise {frame_key}"
+        );
+    }
     if config.authorization.as_ref().is_some_and(|authorization| authorization.allows_unmentioned) {
         tracing::warn!("allow.everyone.if.no.acl.found is true: resources without an ACL are open to every client");
     }

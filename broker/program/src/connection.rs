@@ -5,6 +5,7 @@
 //! their commits together (docs/internals/design/broker.md#produces-overlap).
 
 mod output;
+mod oversized;
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -49,10 +50,13 @@ pub(crate) struct Limits {
 impl Limits {
     pub(crate) fn of(config: &BrokerConfig) -> Limits {
         let network = &config.network;
-        let frame_key = "socket.request.max.bytes";
-        let memory_limit = config.ottla.memory_limit.filter(|_| !config.values.is_set(frame_key));
+        let memory_limit = config.ottla.memory_limit.filter(|_| !config.values.is_set("socket.request.max.bytes"));
+        let (frame_bytes_max, frame_key) = (u64::from(network.request_bytes_max), "socket.request.max.bytes").min((
+            memory_limit.unwrap_or(u64::MAX) / 8,
+            "socket.request.max.bytes, which defaults to an eighth of the memory limit",
+        ));
         Limits {
-            frame_bytes_max: (memory_limit.unwrap_or(u64::MAX) / 8).min(network.request_bytes_max.into()) as usize,
+            frame_bytes_max: frame_bytes_max as usize,
             frame_key,
             idle_max: network.connection_idle_max.unwrap_or(Duration::from_secs(u64::from(u32::MAX))),
         }
@@ -115,7 +119,13 @@ async fn requests<'a>(
         if !frame.as_ref().is_ok_and(|frame| is_produce(frames.bytes(frame))) {
             out.flush(stream).await?;
         }
-        let frame = frame.map_err(|ended| why(&ended, limits, stream.form()))?;
+        let frame = match frame {
+            Ok(frame) => frame,
+            Err(ended) => {
+                Box::pin(oversized::answer(stream, (&mut *frames, &mut *out), peer, limits, &ended)).await?;
+                continue;
+            }
+        };
         let frame = match &mut session {
             Some(session) => {
                 let mut client = Client { shell, stream, frames, limits, peer };

@@ -197,7 +197,15 @@ impl Frames {
         Ok(&self.small[4..])
     }
 
-    /// Returns the length of the frame for which [`Frames::read`] had no memory.
+    /// Gives up the frame that was too long, and returns its start. The caller must read the rest from the stream.
+    pub(crate) async fn take_start<S: AsyncRead + Unpin>(&mut self, stream: &mut S) -> Result<Vec<u8>, Ended> {
+        let length = self.waiting_length();
+        self.fill_small(stream, length).await?;
+        let end = self.small.len().min(4 + length);
+        Ok(self.small.drain(..end).skip(4).collect())
+    }
+
+    /// Returns the length of the frame for which [`Frames::read`] had no memory, or which was too long.
     pub(crate) fn waiting_length(&self) -> usize {
         u32::from_be_bytes(*self.small.first_chunk().expect("a frame has begun")) as usize
     }

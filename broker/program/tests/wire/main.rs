@@ -5,6 +5,7 @@
 mod listeners;
 mod logins;
 mod metrics;
+mod oversized;
 mod pages;
 mod policy;
 mod quotas;

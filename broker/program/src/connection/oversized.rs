@@ -1,0 +1,157 @@
+//! Answers a produce that is larger than a request may be.
+//!
+//! Kafka closes the connection, which a producer takes for an outage, so it repeats the request until its time is up.
+//! Here the records are skipped as they arrive, and each partition gets MESSAGE_TOO_LARGE. The answer repeats only what
+//! the client has sent, so it needs no authorization.
+
+use anyhow::{Context, Result, bail, ensure};
+use ottla_api::{Answer, Peer, Reply};
+use ottla_vocabulary::Uuid;
+use ottla_wire::frame::response_frame;
+use ottla_wire::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use ottla_wire::{ApiKey, ErrorCode, Form, Message, ProduceRequest, ProduceResponse, Reader, RequestHeader};
+use tokio::io::{AsyncBufRead, AsyncRead, AsyncReadExt, BufReader, copy_buf, sink};
+use tokio::time::timeout;
+
+use super::output::Output;
+use super::{End, Limits, why};
+use crate::frames::{Ended, Frames};
+use crate::stream::Stream;
+
+/// The default of `socket.request.max.bytes`. A longer frame is more likely another protocol than a produce.
+const LENGTH_MAX: usize = 100 << 20;
+/// The most memory for the names and partitions of one request, which no budget counts. It holds 4,000 partitions.
+const OUTLINE_BYTES_MAX: usize = 16 << 10;
+/// The first version that names topics by their ids.
+const TOPIC_IDS_VERSION: i16 = 13;
+
+/// A topic of a request, without its records.
+struct Topic {
+    name: String,
+    id: Uuid,
+    partitions: Vec<i32>,
+}
+
+/// The rest of a request, which is decoded as it arrives.
+struct Body<R> {
+    input: R,
+    form: Form,
+    outline_bytes: usize,
+}
+
+/// Answers the frame that `ended` reports, if it is such a produce. Otherwise the connection must end.
+pub(super) async fn answer(
+    stream: &mut Stream,
+    (frames, out): (&mut Frames, &mut Output<'_>),
+    peer: &Peer,
+    limits: Limits,
+    ended: &Ended,
+) -> Result<(), End> {
+    let reason = why(ended, limits, stream.form()).ok_or(None)?;
+    let length = match ended {
+        Ended::Length(first) if u32::from_be_bytes(*first) as usize <= LENGTH_MAX => frames.waiting_length(),
+        _ => return Err(Some(reason)),
+    };
+    let Ok(start) = frames.take_start(stream).await else { return Err(Some(reason)) };
+    let rest = (&mut *stream).take((length - start.len()) as u64);
+    let Ok(Ok(bytes)) = timeout(limits.idle_max, refusal(&start, rest, &reason)).await else {
+        return Err(Some(reason));
+    };
+    tracing::warn!(peer = %peer.address, listener = %peer.listener.name, "refused a produce: {reason}");
+    out.deliver(stream, Answer::Reply(Reply { bytes, ..Reply::default() })).await
+}
+
+/// Reads a frame to its end, and returns the response.
+async fn refusal(start: &[u8], rest: impl AsyncRead + Unpin, reason: &str) -> Result<Vec<u8>> {
+    let mut reader = Reader::new(start);
+    let (ApiKey::Produce, header) = RequestHeader::read_frame(&mut reader)? else { bail!("not a produce") };
+    let form = ProduceRequest::form(header.request_api_version)?;
+    let (_transactional_id, acks, _timeout_ms) = (reader.nullable_string(form)?, reader.int16()?, reader.int32()?);
+    ensure!(acks != 0, "only a closed connection can tell a producer with acks=0");
+    let mut body = Body { input: BufReader::new(reader.rest().chain(rest)), form, outline_bytes: 0 };
+    let mut topics = Vec::new();
+    for _ in 0..body.length().await? {
+        topics.push(body.topic().await?);
+    }
+    copy_buf(&mut body.input, &mut sink()).await?;
+    let partition = |index: &i32| PartitionProduceResponse {
+        index: *index,
+        error_code: ErrorCode::MessageTooLarge.code(),
+        base_offset: -1,
+        error_message: Some(reason.into()),
+        ..Default::default()
+    };
+    let responses = topics.iter().map(|topic| TopicProduceResponse {
+        name: topic.name.as_str().into(),
+        topic_id: topic.id,
+        partition_responses: topic.partitions.iter().map(partition).collect::<Vec<_>>().into(),
+    });
+    let response = ProduceResponse { responses: responses.collect::<Vec<_>>().into(), ..Default::default() };
+    Ok(response_frame(&response, form.version, header.correlation_id)?.into_bytes())
+}
+
+impl<R: AsyncBufRead + Unpin> Body<R> {
+    async fn topic(&mut self) -> Result<Topic> {
+        let has_id = TOPIC_IDS_VERSION <= self.form.version;
+        let length = match (has_id, self.form.flexible) {
+            (true, _) => size_of::<Uuid>(),
+            (false, true) => self.length().await?,
+            (false, false) => self.input.read_u16().await?.into(),
+        };
+        self.charge(size_of::<Topic>() + length)?;
+        let mut label = vec![0; length];
+        self.input.read_exact(&mut label).await?;
+        let (name, id) = match has_id {
+            true => (String::new(), Reader::new(&label).uuid()?),
+            false => (String::from_utf8(label)?, Uuid::ZERO),
+        };
+        let mut partitions = Vec::new();
+        for _ in 0..self.length().await? {
+            self.charge(size_of::<i32>())?;
+            partitions.push(self.input.read_i32().await?);
+            let records_bytes = self.length().await?;
+            self.skip(records_bytes).await?;
+            self.skip_tags().await?;
+        }
+        self.skip_tags().await?;
+        Ok(Topic { name, id, partitions })
+    }
+
+    /// Reads the length of an array, of records or of a compact string. Null counts as empty.
+    async fn length(&mut self) -> Result<usize> {
+        match self.form.flexible {
+            true => Ok(self.varint().await?.saturating_sub(1)),
+            false => Ok(usize::try_from(self.input.read_i32().await?).unwrap_or(0)),
+        }
+    }
+
+    async fn varint(&mut self) -> Result<usize> {
+        let mut bytes = [0; 5];
+        for byte in &mut bytes {
+            *byte = self.input.read_u8().await?;
+            if *byte < 0x80 {
+                break;
+            }
+        }
+        Ok(Reader::new(&bytes).unsigned_varint()? as usize)
+    }
+
+    async fn skip_tags(&mut self) -> Result<()> {
+        for _ in 0..if self.form.flexible { self.varint().await? } else { 0 } {
+            self.charge(1)?;
+            let (_tag, length) = (self.varint().await?, self.varint().await?);
+            self.skip(length).await?;
+        }
+        Ok(())
+    }
+
+    async fn skip(&mut self, length: usize) -> Result<()> {
+        let skipped = copy_buf(&mut (&mut self.input).take(length as u64), &mut sink()).await?;
+        (skipped == length as u64).then_some(()).context("the request ends early")
+    }
+
+    fn charge(&mut self, bytes: usize) -> Result<()> {
+        self.outline_bytes += bytes;
+        (self.outline_bytes <= OUTLINE_BYTES_MAX).then_some(()).context("the request has too many partitions")
+    }
+}
