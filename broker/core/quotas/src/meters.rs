@@ -51,7 +51,7 @@ pub struct Reading {
     pub client_id: String,
     /// The amount per second.
     pub rate: f64,
-    /// The mean of the recent throttle times.
+    /// The mean of the recent throttle times, or else an older one that is not over.
     pub throttle_ms: f64,
     /// The tokens that are left of a mutation quota.
     pub tokens: f64,
@@ -71,6 +71,8 @@ struct Meter {
     limit: f64,
     usage: Rate,
     throttles: Rate,
+    /// The end and the length of the throttle that ends last, in milliseconds. It may outlast the windows.
+    throttled_until: (u64, u32),
     bucket: Bucket,
 }
 
@@ -157,14 +159,23 @@ impl Meters {
         self.totals
     }
 
-    /// Returns at most `count_max` groups that were active in the last windows: the throttled ones first, then the busiest.
+    /// Returns at most `count_max` groups that were active in the last windows or are still waiting: the throttled ones
+    /// first, then the busiest.
     pub fn readings(&mut self, count_max: usize, now: Instant) -> Vec<Reading> {
         let (windows, now_ms, mut active) = (self.windows, now.as_millis(), Vec::new());
         for (user, meters) in self.young.meters.iter_mut().chain(&mut self.old.meters) {
             for (client_id, meter) in meters {
                 meter.advance(windows, now_ms);
-                if !meter.usage.is_empty() && user.len().max(client_id.len()) <= READING_NAME_BYTES_MAX {
-                    let (throttle_ms, rate) = (meter.throttles.mean(), meter.usage.per_second(windows, now_ms));
+                let (end_ms, length_ms) = meter.throttled_until;
+                let is_waiting = now_ms < end_ms;
+                if (is_waiting || !meter.usage.is_empty()) && user.len().max(client_id.len()) <= READING_NAME_BYTES_MAX
+                {
+                    let throttle_ms = if is_waiting && meter.throttles.is_empty() {
+                        length_ms.into()
+                    } else {
+                        meter.throttles.mean()
+                    };
+                    let rate = meter.usage.per_second(windows, now_ms);
                     active.push((throttle_ms, rate, meter.bucket.tokens(), user, client_id));
                 }
             }
@@ -185,7 +196,9 @@ impl Meters {
 
     fn on_throttled(&mut self, limit: Limit<'_>, throttle_ms: u32, now: Instant) -> u32 {
         let windows = self.windows;
-        self.meter(limit, now).throttles.add(windows, f64::from(throttle_ms), now.as_millis());
+        let meter = self.meter(limit, now);
+        meter.throttles.add(windows, f64::from(throttle_ms), now.as_millis());
+        meter.throttled_until = meter.throttled_until.max((now.as_millis() + u64::from(throttle_ms), throttle_ms));
         self.totals.throttles += 1;
         self.totals.throttle_ms += u64::from(throttle_ms);
         throttle_ms
@@ -284,6 +297,17 @@ mod tests {
         assert_eq!(found, [("busy", 90.0, 0.0), ("refused", 0.0, 5000.0)]);
         assert_eq!(meters.totals(), Totals { throttles: 1, throttle_ms: 5000 });
         assert_eq!(meters.readings(2, now + Duration::from_secs(11)), []);
+    }
+
+    #[test]
+    fn a_client_is_shown_until_its_throttle_is_over() {
+        let (mut meters, now) = (Meters::new(Kind::Produce, WINDOWS), Instant::from_millis(5));
+        assert_eq!(meters.charge(limit("muted"), 9000.0, now), 80_000);
+        let later = now + Duration::from_secs(79);
+        meters.charge(limit("busy"), 900.0, later);
+        let first = meters.readings(1, later).remove(0);
+        assert_eq!((first.client_id.as_str(), first.throttle_ms), ("muted", 80_000.0));
+        assert_eq!(meters.readings(2, now + Duration::from_secs(80)).len(), 1);
     }
 
     #[test]
