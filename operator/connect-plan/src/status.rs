@@ -9,14 +9,14 @@ use ottla_crds::{CommonStatus, Condition, Part, Status};
 use ottla_model::condition::{self, Trouble};
 use ottla_model::finding::{Findings, Reason, Subject};
 use ottla_model::view::{Meta, Pod};
+use ottla_model::{ObjectKind, names as shared};
 use ottla_plan::{Action, Plan, Progress, Wait, World};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
 use crate::model::{Runtime, Workers};
 use crate::plan::Api;
-use crate::roll;
-use crate::trouble;
+use crate::{revisions, roll, trouble};
 
 /// The condition that says which program a mirror runs, and why.
 pub(crate) const RUNTIME: &str = "Runtime";
@@ -74,7 +74,7 @@ pub(crate) fn of_workers(report: &Report<'_>) -> Value {
         // Pods that are no longer wanted count until they are gone, because they still hold their group.
         let present = i32::try_from(roll::pods(workers.names(), report.world).len()).unwrap_or(i32::MAX);
         status.replicas = Some(workers.replicas.max(present).into());
-        status.label_selector = Some(ottla_model::names::selector_text(&workers.names().selector()));
+        status.label_selector = Some(shared::selector_text(&workers.names().selector()));
         if workers.kind.is_mirror() {
             status.runtime = Some(workers.runtime.name().to_owned());
         }
@@ -98,15 +98,22 @@ pub fn paused(resource: &WorkerResource, now: Timestamp) -> Value {
     status.encode_over(&resource.status)
 }
 
-/// Returns the trouble of the first worker that is down, and warnings about workers that are up again.
+/// Returns the trouble of the first worker that is down, and warnings about workers that are up again. A worker that
+/// failed with an earlier template says nothing about the present one, which may be the correction.
 fn troubles(report: &Report<'_>) -> (Option<Trouble>, Vec<Trouble>) {
     let (mut down, mut recalled) = (None, Vec::new());
     let Some(workers) = report.workers else { return (down, recalled) };
+    let set = report.plan.objects.iter().find(|object| object.key.kind == ObjectKind::StatefulSet);
+    let template = set.map(|set| &set.body["spec"]["template"]);
     for (name, pod) in roll::pods(workers.names(), report.world) {
+        let is_outdated = template.is_some_and(|template| {
+            Meta::of(pod).annotation(shared::REVISION) != Meta::of(template).annotation(shared::REVISION)
+                || revisions::is_outdated(pod, template)
+        });
         let is_leaving = Meta::of(pod).is_terminating() || report.plan.waits.contains(&Wait::PodGone(name.to_owned()));
         if Pod::of(pod).is_ready() {
             recalled.extend(trouble::recalled(workers, name, pod, report.now));
-        } else if !is_leaving {
+        } else if !is_leaving && !is_outdated {
             down = down.or_else(|| trouble::of_pod(workers, name, pod, report.now));
         }
     }

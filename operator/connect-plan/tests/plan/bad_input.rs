@@ -142,6 +142,19 @@ fn a_worker_that_is_down_says_why() {
 }
 
 #[test]
+fn the_failure_of_a_worker_is_not_blamed_on_the_change_that_replaces_it() {
+    let (mut namespace, mut connect) = running(connect(&json!({"replicas": 1})));
+    let container = json!({"name": "my-connect", "state": {"terminated": {"exitCode": 2, "message": "no class X"}}});
+    namespace
+        .patch(&ObjectKind::Pod.named("my-connect-0"), &json!({"status": failing("containerStatuses", &container)}));
+    namespace.reconcile(&mut connect);
+    assert_state(&connect, "NotReady WorkerFailed", "no class X");
+    change(&mut connect, &json!({"config": {"offset.flush.interval.ms": 5}}));
+    namespace.reconcile(&mut connect);
+    assert_state(&connect, "NotReady Updating", "the workers are being updated");
+}
+
+#[test]
 fn a_worker_that_ran_out_of_memory_is_recalled_for_an_hour() {
     let (mut namespace, mut connect) = running(connect(&json!({})));
     let container =

@@ -39,7 +39,8 @@ impl Supervisor {
                 roles: roles.map(str::to_owned).collect(),
                 is_ready: node_state.is_ready,
                 since: node_state.since.0,
-                trouble: node_state.trouble,
+                // A process that is being replaced must not fail the command that waits for its successor.
+                trouble: node_state.trouble.filter(|_| !Meta::of(&body).is_terminating()),
                 activity: match process.phase() {
                     Phase::Preparing(activity) => Some(activity.to_owned()),
                     Phase::Running | Phase::BackingOff => None,
