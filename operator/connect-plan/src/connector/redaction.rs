@@ -17,6 +17,7 @@ use crate::{credentials, names};
 const HIDDEN: &str = "[hidden]";
 const WHY: &str = "because it may quote a secret";
 const CAUSED_BY: &str = "Caused by: ";
+const NOT_FOUND: &str = "could not be found";
 /// The phrases by which a pass or a user recognizes the cause of a worker's error.
 const CAUSES: &[&str] = &[
     "cannot resolve",
@@ -36,7 +37,7 @@ const CAUSES: &[&str] = &[
     "Tolerance exceeded",
     "Unknown magic byte",
     "Must configure one of topics or topics.regex",
-    "could not be found",
+    NOT_FOUND,
     "Request timed out",
     "Worker is still starting up",
     "Cannot complete request",
@@ -155,8 +156,19 @@ impl Redaction {
         let missing = message.split("Missing required configuration \"").skip(1);
         let missing = missing.filter_map(|rest| Some(rest.split_once("\" which has no default value")?.0));
         let known = blamed.into_iter().chain(phrases).map(String::as_str);
-        let kept: Vec<&str> = missing.filter(|key| is_name(key, "._-")).chain(known).chain([HIDDEN]).collect();
-        kept.join(": ")
+        let mut kept: Vec<&str> = missing.filter(|key| is_name(key, "._-")).chain(known).collect();
+        // The class of a converter or a transformation is no secret if the configuration shows it.
+        let is_absent = |class: &&String| message.contains(&format!("Class {class} {NOT_FOUND}"));
+        let end = match self.values.iter().find(is_absent) {
+            Some(class) => {
+                kept.retain(|phrase| *phrase != NOT_FOUND);
+                format!(
+                    "Class {class} {NOT_FOUND}; correct its name, or give the workers its plugin. The rest is {HIDDEN}"
+                )
+            }
+            None => HIDDEN.to_owned(),
+        };
+        [kept, vec![end.as_str()]].concat().join(": ")
     }
 }
 

@@ -105,6 +105,19 @@ fn a_trace_keeps_only_classes_frames_and_known_causes() {
 }
 
 #[test]
+fn a_missing_class_is_named_if_the_configuration_shows_it() {
+    let redaction = Redaction::of(&json!({"value.converter": "a.Avro", "key.converter": "${env:CLASS}"}));
+    let text = |class: &str, key: &str| {
+        redaction.trace(&format!("Invalid value {class} for configuration {key}: Class {class} could not be found."))
+    };
+    assert_has(
+        &text("a.Avro", "value.converter"),
+        "value.converter: Invalid value: Class a.Avro could not be found; correct",
+    );
+    assert!(!text("hunter2", "key.converter").contains("hunter2"));
+}
+
+#[test]
 fn the_login_that_the_operator_gives_a_mirror_does_not_hide_its_errors() {
     let mirror = "org.apache.kafka.connect.mirror.MirrorSourceConnector";
     let copied = "${strimzidir:/opt/kafka/credentials:password}";
