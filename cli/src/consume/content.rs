@@ -10,7 +10,7 @@ use ottla_client::Record;
 use ottla_console_cluster::services::Registry;
 use ottla_formats::Schema;
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, Decompressor, Header};
-use ottla_search::{ANY_TIME, Decoder, Filter, Format, Line, Masks, SchemaId, Side, Verdict};
+use ottla_search::{ANY_TIME, Decoder, Filter, Format, Framing, Line, Lookup, Masks, Side, Verdict};
 
 use crate::output::count;
 use crate::print::{one_line, print_error};
@@ -166,13 +166,13 @@ impl Content {
                     bail!("{}: {}\nhint: --skip-undecodable reads past such records", place(), one_line(&reason))
                 }
                 Ok(Outcome::Undecodable(reason)) => break reason,
-                Err(id) => {
+                Err(lookup) => {
                     let schema = match &self.registry {
-                        Ok(registry) => Box::pin(look_up(registry, id)).await.with_context(place)?,
+                        Ok(registry) => Box::pin(look_up(registry, &record.topic, lookup)).await.with_context(place)?,
                         Err(error) => Err(format!("{error:#}").replace("\nhint:", ";")),
                     };
                     decoder.schemas.make_room();
-                    decoder.schemas.insert(id, schema);
+                    decoder.schemas.insert(lookup, schema);
                 }
             }
         };
@@ -208,7 +208,7 @@ fn decide<'r>(
     filter: Option<&Filter>,
     decoded: &[Side],
     has_registry: bool,
-) -> Result<Outcome<'r>, SchemaId> {
+) -> Result<Outcome<'r>, Lookup> {
     match filter.map(|filter| filter.test(decoder, record.partition, stored)).transpose()? {
         Some(Verdict::Miss) => return Ok(Outcome::Miss),
         Some(Verdict::Unchecked(reason)) => {
@@ -221,12 +221,14 @@ fn decide<'r>(
     }
     let mut shown = Shown::unchanged(record);
     for side in decoded {
-        let name = if *side == Side::Key { "key" } else { "value" };
+        let name = side.name();
         let part = decoder.part(stored, *side)?;
-        if let (Some(_), Some(failure)) = (part.schema, &part.failure) {
-            return Ok(Outcome::Undecodable(format!("cannot decode the {name}. {failure}")));
+        if let (true, Some(failure)) = (part.is_framed, &part.failure) {
+            let advice = if *side == Side::Key { " --decode=value leaves the keys as they are." } else { "" };
+            return Ok(Outcome::Undecodable(format!("cannot decode the {name}. {failure}{advice}")));
         }
-        if part.format == Format::Int64 && !has_registry && part.raw.and_then(SchemaId::read_prefix).is_some() {
+        let prefix = || Framing::read_prefix(part.raw?)?.with_long_id();
+        if part.format == Format::Int64 && !has_registry && prefix().is_some() {
             let reason = "the key may be a number or have a schema; give --registry, or use --decode=value";
             return Ok(Outcome::Undecodable(reason.to_owned()));
         }
@@ -247,14 +249,10 @@ fn decide<'r>(
 }
 
 /// Returns a schema, or why it cannot be used. An outage is an error, so that no record is skipped because of it.
-async fn look_up(registry: &Registry, id: SchemaId) -> Result<Result<Schema, String>> {
-    let found = match id {
-        SchemaId::Number(number) => Box::pin(registry.by_id(number)).await,
-        SchemaId::Guid(_) => Box::pin(registry.by_guid(&id.to_string())).await,
-    };
-    match found {
+async fn look_up(registry: &Registry, topic: &str, lookup: Lookup) -> Result<Result<Schema, String>> {
+    match Box::pin(registry.look_up(topic, lookup)).await {
         Ok(schema) => Ok(schema.parse()),
         Err(error) if error.is_not_found() => Ok(Err("the registry does not have it".to_owned())),
-        Err(error) => Err(anyhow!("cannot read schema {id} from the registry: {error}")),
+        Err(error) => Err(anyhow!("cannot read schema {} from the registry: {error}", lookup.id)),
     }
 }

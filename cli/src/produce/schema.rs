@@ -7,6 +7,7 @@ use clap::Args;
 use ottla_client::NewRecord;
 use ottla_console_cluster::services::{Registry, Resolved};
 use ottla_formats::{Codec, Format};
+use ottla_search::{Lookup, SchemaId, Side, encode_with_schema};
 
 /// The options that choose schemas.
 #[derive(Debug, Args)]
@@ -34,9 +35,9 @@ pub(super) struct Encoders {
 }
 
 struct Encoder {
-    /// Either `key` or `value`.
-    part: &'static str,
+    side: Side,
     id: i32,
+    format: Format,
     codec: Codec,
     message: Option<String>,
 }
@@ -53,14 +54,14 @@ impl SchemaOptions {
     /// Reads the chosen schemas from the registry.
     pub(super) async fn load(&self, registry: &Registry, topic: &str) -> Result<Encoders> {
         let mut encoders = Encoders::default();
-        for (part, choice, message, encoder) in [
-            ("key", &self.key_schema, &self.key_message, &mut encoders.key),
-            ("value", &self.value_schema, &self.value_message, &mut encoders.value),
+        for (side, choice, message, encoder) in [
+            (Side::Key, &self.key_schema, &self.key_message, &mut encoders.key),
+            (Side::Value, &self.value_schema, &self.value_message, &mut encoders.value),
         ] {
             let Some(choice) = choice else { continue };
-            let option = || format!("--{part}-schema {choice}");
-            let schema = Box::pin(find(registry, choice, &format!("{topic}-{part}"))).await.with_context(option)?;
-            *encoder = Some(Encoder::new(part, &schema, message.clone()).with_context(option)?);
+            let option = || format!("--{}-schema {choice}", side.name());
+            let schema = Box::pin(find(registry, choice, topic, side)).await.with_context(option)?;
+            *encoder = Some(Encoder::new(side, &schema, message.clone()).with_context(option)?);
         }
         Ok(encoders)
     }
@@ -71,8 +72,10 @@ impl Encoders {
     pub(super) fn encode(&self, record: &mut NewRecord) -> Result<()> {
         for (encoder, bytes) in [(&self.key, &mut record.key), (&self.value, &mut record.value)] {
             if let (Some(encoder), Some(bytes)) = (encoder, bytes) {
-                let misfit = || format!("the {} does not fit schema {}", encoder.part, encoder.id);
+                let misfit = || format!("the {} does not fit schema {}", encoder.side.name(), encoder.id);
                 *bytes = encoder.encode(bytes).with_context(misfit)?;
+                // A copy of a decoded record may have such a header, which readers would prefer to the new prefix.
+                record.headers.retain(|header| encoder.side.id_header(&header.name).is_none());
             }
         }
         Ok(())
@@ -80,23 +83,25 @@ impl Encoders {
 }
 
 impl Encoder {
-    fn new(part: &'static str, schema: &Resolved, message: Option<String>) -> Result<Encoder> {
+    fn new(side: Side, schema: &Resolved, message: Option<String>) -> Result<Encoder> {
         ensure!(
             message.is_none() || schema.format == Format::Protobuf,
-            "--{part}-message needs a Protobuf schema (got {})",
+            "--{}-message needs a Protobuf schema (got {})",
+            side.name(),
             schema.format.name()
         );
         let id = i32::try_from(schema.id).context("the schema's id must fit into four bytes")?;
         let codec = schema.parse().map_err(anyhow::Error::msg)?.into_codec()?;
-        Ok(Encoder { part, id, codec, message })
+        Ok(Encoder { side, id, format: schema.format, codec, message })
     }
 
     fn encode(&self, json: &[u8]) -> Result<Vec<u8>> {
         let text = str::from_utf8(json).ok().context("it is not UTF-8; save the file as UTF-8")?;
-        let encode = |text: &str| self.codec.encode(text.trim(), self.message.as_deref());
+        let schema = (self.format.into(), &self.codec);
+        let encode = |text: &str| encode_with_schema(text.trim(), self.side, schema, self.message.as_deref());
         let data = match encode(text) {
             // People type a key that is a string without JSON's quotes.
-            Err(error) if self.part == "key" && !text.trim_start().starts_with(['{', '[', '"']) => {
+            Err(error) if self.side == Side::Key && !text.trim_start().starts_with(['{', '[', '"']) => {
                 encode(&serde_json::json!(text).to_string()).map_err(|_| error)?
             }
             encoded => encoded?,
@@ -108,10 +113,31 @@ impl Encoder {
     }
 }
 
-async fn find(registry: &Registry, choice: &str, own_subject: &str) -> Result<Arc<Resolved>> {
+/// Returns the chosen schema, unless the topic's readers would take its id for another one.
+async fn find(registry: &Registry, choice: &str, topic: &str, side: Side) -> Result<Arc<Resolved>> {
+    let by_id = |id| Box::pin(registry.look_up(topic, Lookup { side, id: SchemaId::Number(id) }));
     if let Ok(id) = choice.parse::<i64>() {
-        return Ok(Box::pin(registry.by_id(id)).await?);
+        return Ok(by_id(id).await?);
     }
+    let own_subject = side.subject(topic);
+    let chosen = Box::pin(find_version(registry, choice, &own_subject)).await?;
+    match by_id(chosen.id).await {
+        Ok(read) => ensure!(
+            read.is_same_as(&chosen),
+            "its id {} belongs to the context {:?}, but readers of topic {topic} would use the schema with that id in the \
+             context {:?}; register the schema under {own_subject}",
+            chosen.id,
+            chosen.context,
+            read.context
+        ),
+        // Only readers that are configured for the schema's context find it, and no reader finds a wrong one.
+        Err(error) if error.is_not_found() => {}
+        Err(error) => return Err(error.into()),
+    }
+    Ok(chosen)
+}
+
+async fn find_version(registry: &Registry, choice: &str, own_subject: &str) -> Result<Arc<Resolved>> {
     let (subject, version) = match choice.rsplit_once(':') {
         // The second is rpk's spelling.
         None if ["latest", "topic"].contains(&choice) => (own_subject, None),

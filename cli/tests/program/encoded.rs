@@ -1,5 +1,8 @@
 //! Records with schemas are written and read through a real registry.
 
+mod ids;
+mod rig;
+
 use ottla_config::Properties;
 use ottla_console_cluster::services::Services;
 use ottla_harness::process::Process;
@@ -15,7 +18,7 @@ const PROTOBUF: &str = r#"syntax = "proto3"; message Order { int32 total = 1; } 
 const JSON: &str = r#"{"type":"object","properties":{"total":{"type":"integer"}}}"#;
 
 /// Starts a registry with these subjects, formats and schemas, and returns its URL.
-fn registry(shell: &Shell, schemas: &[(&str, &str, &str)]) -> (String, Process) {
+pub(crate) fn registry(shell: &Shell, schemas: &[(&str, &str, &str)]) -> (String, Process) {
     let [port] = ports::free().unwrap();
     let url = format!("http://127.0.0.1:{port}");
     let settings = format!("listeners={url}\nkafkastore.bootstrap.servers={}\n", shell.bootstrap);

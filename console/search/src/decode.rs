@@ -6,8 +6,10 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
-use ottla_formats::Value;
+use ottla_formats::{Codec, Value};
 use ottla_records::Record;
+use ottla_schema_log::framing::{InvalidHeader, read_message_indexes};
+use ottla_schema_log::{Framing, Side};
 use ottla_wire::{
     GroupRecordKey, GroupRecordValue, ShareRecordKey, ShareRecordValue, TransactionRecordKey, TransactionRecordValue,
     Union, WireError,
@@ -15,12 +17,15 @@ use ottla_wire::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::mask::{HIDDEN, Masks, Side};
+use crate::mask::{HIDDEN, Masks};
 use crate::message_pack;
-use crate::schemas::{SchemaId, Schemas};
+use crate::schemas::{Lookup, Schemas};
 
 /// The longest JSON that is parsed. Its tree takes up to 30 times as much memory.
 const JSON_BYTES_MAX: usize = 2 << 20;
+
+/// The members of the object that stands for a key with further bytes. No field of an Avro record has such a name.
+pub(crate) const SUFFIXED: [&str; 2] = ["@key", "@suffix"];
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const SHARE_TOPIC: &str = "__share_group_state";
@@ -71,9 +76,9 @@ pub struct Part<'b> {
     /// Its format.
     pub format: Format,
     /// The schema that it names.
-    pub schema: Option<SchemaId>,
-    /// The bytes before its data that name the schema. There are none if a header names it.
-    pub prefix: &'b [u8],
+    pub schema: Option<Lookup>,
+    /// Whether a prefix or a header says that it has a schema, even if the id cannot be read.
+    pub is_framed: bool,
     /// Its Avro type or Protobuf message.
     pub type_name: Option<String>,
     /// Why it is not shown in the format that it seems to have.
@@ -81,6 +86,8 @@ pub struct Part<'b> {
     /// Its bytes, unless it is null or they could reveal something that is masked.
     pub raw: Option<&'b [u8]>,
     pub(crate) content: Content<'b>,
+    /// The bytes after an Avro key in hexadecimal, such as the window that Kafka Streams appends.
+    pub(crate) suffix: Option<String>,
 }
 
 #[derive(Debug)]
@@ -122,13 +129,16 @@ impl Decoder {
     ///
     /// # Errors
     /// The schema that must be added first.
-    pub fn part<'b>(&self, record: &Record<'b>, side: Side) -> Result<Part<'b>, SchemaId> {
+    pub fn part<'b>(&self, record: &Record<'b>, side: Side) -> Result<Part<'b>, Lookup> {
         let Some(bytes) = bytes_of(record, side) else { return Ok(Part::new(Format::Null, Content::Null, None)) };
-        let part = match (self.chosen.filter(|_| side == Side::Value), SchemaId::read(bytes, side, record.headers)) {
+        let part = match (self.chosen.filter(|_| side == Side::Value), self.framing(record, side, bytes)) {
             (Some(format), _) => as_format(bytes, format),
             _ if self.is_internal() => self.as_internal(record, side, bytes),
-            (_, Some((id, data))) => self.with_schema(bytes, id, data, side)?,
-            (_, None) => detect(bytes, side),
+            (_, Ok(Some(framing))) => self.with_schema(bytes, &framing, side)?,
+            (_, Ok(None)) => detect(bytes, side),
+            (_, Err(InvalidHeader(name))) => {
+                Part { is_framed: true, ..Part::failed(bytes, format!("Its header {name} holds no schema id.")) }
+            }
         };
         Ok(self.masked(part, side))
     }
@@ -163,8 +173,20 @@ impl Decoder {
                 && self.chosen.is_some_and(|format| ![Format::Text, Format::Json].contains(&format)))
             || (side == Side::Key && [4, 8].contains(&bytes.len()) && as_text(bytes).is_none())
             || message_pack::begins_container(bytes)
-            || SchemaId::read(bytes, side, record.headers).is_some();
+            || !matches!(self.framing(record, side, bytes), Ok(None));
         (!is_decoded).then_some(bytes)
+    }
+
+    fn framing<'b>(
+        &self,
+        record: &Record<'b>,
+        side: Side,
+        bytes: &'b [u8],
+    ) -> Result<Option<Framing<'b>>, InvalidHeader> {
+        let is_meant = |framing: &Framing<'_>| {
+            framing.header.is_some() || !self.schemas.is_coincidence(Lookup { side, id: framing.id })
+        };
+        Ok(Framing::read(bytes, side, record.headers.iter())?.and_then(Framing::with_long_id).filter(is_meant))
     }
 
     fn is_internal(&self) -> bool {
@@ -196,27 +218,24 @@ impl Decoder {
         }
     }
 
-    fn with_schema<'b>(&self, bytes: &'b [u8], id: SchemaId, data: &'b [u8], side: Side) -> Result<Part<'b>, SchemaId> {
-        let json = || Some(detect(data, Side::Value)).filter(|part| part.format == Format::Json);
-        let part = match self.schemas.get(id).ok_or(id)? {
+    fn with_schema<'b>(&self, bytes: &'b [u8], framing: &Framing<'b>, side: Side) -> Result<Part<'b>, Lookup> {
+        let (id, lookup) = (framing.id, Lookup { side, id: framing.id });
+        let json = || Some(detect(framing.data, Side::Value)).filter(|part| part.format == Format::Json);
+        let part = match self.schemas.get(lookup).ok_or(lookup)? {
             // JSON can be read without its schema, and is shown from its own text.
             Ok((Format::JsonSchema, _)) | Err(_) if let Some(part) = json() => {
                 Part { format: Format::JsonSchema, ..part }
             }
             Err(reason) => Part::failed(bytes, format!("Schema {id} is not available: {reason}.")),
-            Ok((format, codec)) => match codec.decode(data) {
-                Err(error) => Part::failed(bytes, format!("The bytes do not fit schema {id}: {error}.")),
-                Ok(datum) => {
-                    let type_name = datum.type_name.map(str::to_owned);
-                    Part { type_name, ..Part::new(*format, Content::Tree(datum.value, None), None) }
-                }
-            },
+            Ok((format, codec)) => as_datum(framing, *format, codec, side)
+                .unwrap_or_else(|error| Part::failed(bytes, format!("The bytes do not fit schema {id}: {error}."))),
         };
         // A large number begins like a schema id, but an id in a header is no coincidence.
-        if part.failure.is_some() && side == Side::Key && bytes.len() == 8 && data.len() < bytes.len() {
+        let is_misfit = part.failure.is_some() || part.suffix.is_some();
+        if is_misfit && side == Side::Key && bytes.len() == 8 && framing.header.is_none() {
             return Ok(as_format(bytes, Format::Int64));
         }
-        Ok(Part { schema: Some(id), prefix: &bytes[..bytes.len() - data.len()], raw: Some(bytes), ..part })
+        Ok(Part { schema: Some(lookup), is_framed: true, raw: Some(bytes), ..part })
     }
 
     fn masked<'b>(&self, part: Part<'b>, side: Side) -> Part<'b> {
@@ -233,8 +252,14 @@ impl Decoder {
             Value::Array(items) => items.iter().all(|item| matches!(item, Value::Object(_))),
             other => matches!(other, Value::Object(_)),
         };
+        if !self.masks.has_fields() {
+            return part;
+        }
+        // No schema says what these bytes are, so they may hold a masked field.
+        if part.suffix.is_some() {
+            (part.suffix, part.raw) = (Some(HIDDEN.to_owned()), None);
+        }
         match &mut part.content {
-            _ if !self.masks.has_fields() => part,
             // A composite key, such as `["shop", {"card": 1}]`, is shown, so its fields must be masked too.
             Content::Tree(value, source)
                 if has_names(value) || (side == Side::Key && matches!(value, Value::Array(_))) =>
@@ -260,7 +285,7 @@ impl<'b> Part<'b> {
             Content::Null => "".into(),
             Content::Text(text) => text.as_ref().into(),
             Content::Tree(_, Some(source)) => (*source).into(),
-            Content::Tree(value, None) => value.to_json().into(),
+            Content::Tree(value, None) => self.json(value).into(),
             Content::Bytes(bytes) => hex(bytes).into(),
         }
     }
@@ -277,7 +302,7 @@ impl<'b> Part<'b> {
     /// Returns the text in one line, if it is JSON.
     pub fn compact_json(&self) -> Option<String> {
         match &self.content {
-            Content::Tree(value, _) => Some(value.to_json()),
+            Content::Tree(value, _) => Some(self.json(value)),
             _ => None,
         }
     }
@@ -293,11 +318,20 @@ impl<'b> Part<'b> {
     }
 
     fn new(format: Format, content: Content<'b>, raw: Option<&'b [u8]>) -> Part<'b> {
-        Part { format, content, raw, schema: None, prefix: &[], type_name: None, failure: None }
+        Part { format, content, raw, schema: None, is_framed: false, type_name: None, failure: None, suffix: None }
     }
 
     fn failed(bytes: &'b [u8], reason: String) -> Part<'b> {
         Part { failure: Some(reason), ..Part::new(Format::Hex, Content::Bytes(bytes), Some(bytes)) }
+    }
+
+    /// Returns the content as JSON. It includes a key's suffix, because keys that differ must not look the same.
+    fn json(&self, value: &Value) -> String {
+        let [key_name, suffix_name] = SUFFIXED;
+        match &self.suffix {
+            Some(suffix) => format!(r#"{{"{key_name}":{},"{suffix_name}":"{suffix}"}}"#, value.to_json()),
+            None => value.to_json(),
+        }
     }
 
     fn replaced(self, replace: impl Fn(&str) -> String) -> Part<'b> {
@@ -321,6 +355,26 @@ pub fn hex(bytes: &[u8]) -> String {
 
 fn bytes_of<'b>(record: &Record<'b>, side: Side) -> Option<&'b [u8]> {
     if side == Side::Key { record.key } else { record.value }
+}
+
+/// Decodes data with its schema, or returns why it does not fit.
+fn as_datum<'b>(framing: &Framing<'b>, format: Format, codec: &Codec, side: Side) -> Result<Part<'b>, String> {
+    let Framing { after_id, data, .. } = *framing;
+    let decoded = if format == Format::Protobuf && framing.header.is_some() && !after_id.is_empty() {
+        let (_, rest) = read_message_indexes(after_id).ok_or("the message indexes in its header are invalid")?;
+        codec.decode(&[&after_id[..after_id.len() - rest.len()], data].concat())
+    } else {
+        codec.decode(data)
+    };
+    let datum = decoded.map_err(|error| error.to_string())?;
+    let suffix = match (datum.unread, side) {
+        (0, _) => None,
+        (count, Side::Key) => Some(hex(&data[data.len() - count..]).replace(' ', "")),
+        // Nothing appends to a value, so it was most likely written with another schema.
+        (count, Side::Value) => return Err(format!("{count} bytes follow the end of the data")),
+    };
+    let type_name = datum.type_name.map(str::to_owned);
+    Ok(Part { type_name, suffix, ..Part::new(format, Content::Tree(datum.value, None), None) })
 }
 
 /// Returns bytes as text, unless they have control characters that no text has.

@@ -7,12 +7,12 @@ use std::ops::Range;
 use memchr::memmem::Finder;
 use ottla_formats::Value;
 use ottla_records::Record;
+use ottla_schema_log::Side;
 
 use crate::decode::{Content, Decoder, Part};
 use crate::expression::{Evaluator, Expression, Variables};
 use crate::line::{Line, LineError};
-use crate::mask::Side;
-use crate::schemas::SchemaId;
+use crate::schemas::Lookup;
 
 /// All times, including Kafka's -1 for none.
 pub const ANY_TIME: Range<i64> = i64::MIN..i64::MAX;
@@ -79,7 +79,7 @@ impl Filter {
     ///
     /// # Errors
     /// The schema that must be added to the decoder first.
-    pub fn test(&self, decoder: &Decoder, partition: i32, record: &Record<'_>) -> Result<Verdict, SchemaId> {
+    pub fn test(&self, decoder: &Decoder, partition: i32, record: &Record<'_>) -> Result<Verdict, Lookup> {
         self.matcher(decoder).test(partition, record)
     }
 
@@ -91,7 +91,7 @@ impl Filter {
 
 impl Matcher<'_> {
     /// Tests a message, or returns the schema that is needed for that.
-    pub(crate) fn test(&mut self, partition: i32, record: &Record<'_>) -> Result<Verdict, SchemaId> {
+    pub(crate) fn test(&mut self, partition: i32, record: &Record<'_>) -> Result<Verdict, Lookup> {
         let filter = self.filter;
         let mut parts = Parts { record, decoder: self.decoder, decoded: [None, None] };
         if !filter.headers.is_empty() && !self.has_headers(record) {
@@ -131,7 +131,7 @@ impl Matcher<'_> {
         })
     }
 
-    fn occurs(&mut self, text: &Finder<'_>, parts: &mut Parts<'_, '_>) -> Result<bool, SchemaId> {
+    fn occurs(&mut self, text: &Finder<'_>, parts: &mut Parts<'_, '_>) -> Result<bool, Lookup> {
         for side in [Side::Value, Side::Key] {
             let bytes = match self.decoder.plain(parts.record, side) {
                 Some(bytes) => bytes.into(),
@@ -150,7 +150,7 @@ impl Matcher<'_> {
 }
 
 impl<'b> Parts<'_, 'b> {
-    fn get(&mut self, side: Side) -> Result<&Part<'b>, SchemaId> {
+    fn get(&mut self, side: Side) -> Result<&Part<'b>, Lookup> {
         Ok(match &mut self.decoded[side as usize] {
             Some(part) => part,
             place => place.insert(self.decoder.part(self.record, side)?),
@@ -158,7 +158,7 @@ impl<'b> Parts<'_, 'b> {
     }
 
     /// Returns whether the key is this text, with or without JSON's quotes.
-    fn has_key(&mut self, wanted: &str) -> Result<bool, SchemaId> {
+    fn has_key(&mut self, wanted: &str) -> Result<bool, Lookup> {
         let is_wanted = |bytes: &[u8]| {
             let unquoted = bytes.strip_prefix(b"\"").and_then(|rest| rest.strip_suffix(b"\""));
             bytes == wanted.as_bytes() || unquoted == Some(wanted.as_bytes())
@@ -171,6 +171,8 @@ impl<'b> Parts<'_, 'b> {
                 let part = self.get(Side::Key)?;
                 matches!(&part.content, Content::Tree(Value::String(text), _) if text == wanted)
                     || is_wanted(part.text().as_bytes())
+                    // A windowed key is found in all its windows.
+                    || matches!(&part.content, Content::Tree(key, _) if part.suffix.is_some() && key.to_json() == wanted)
             }
         })
     }

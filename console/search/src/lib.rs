@@ -29,11 +29,12 @@ mod tests;
 
 pub use cursor::Cursor;
 pub use decode::{Decoder, Format, HeaderPart, Part, hex};
-pub use encode::encode;
+pub use encode::{encode, encode_with_schema};
 pub use filter::{ANY_TIME, Filter, Verdict};
 pub use line::{Limits, Line, LineError, Term};
-pub use mask::{MaskRule, Masks, Side};
+pub use mask::{MaskRule, Masks};
 pub use merge::{Merge, Order, Ranges};
+pub use ottla_schema_log::{Framing, SchemaId, Side};
 pub use plan::{Extent, plan_offsets};
 pub use scan::{Keep, Match, Pause, Scan, Tally, Window};
-pub use schemas::{SchemaId, Schemas};
+pub use schemas::{Lookup, Schemas};

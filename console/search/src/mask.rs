@@ -4,6 +4,7 @@
 
 use aws_lc_rs::hmac;
 use ottla_formats::Value;
+use ottla_schema_log::Side;
 
 /// Stands for hidden characters, however many there are.
 pub(crate) const HIDDEN: &str = "••••";
@@ -26,15 +27,6 @@ enum Target {
     Header(String),
     /// A field below fields with the earlier names, at any distance. It also names a header.
     Field(Vec<String>),
-}
-
-/// The key or the value of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
-    /// The key.
-    Key,
-    /// The value.
-    Value,
 }
 
 /// How a masked value is shown. If several masks apply, the first of these wins.

@@ -10,7 +10,7 @@ use ottla_vocabulary::{Offset, Timestamp};
 use crate::decode::Decoder;
 use crate::filter::{Filter, Matcher, Verdict};
 use crate::merge::Order;
-use crate::schemas::SchemaId;
+use crate::schemas::Lookup;
 
 /// The size of one fetch. Each worker holds it twice: as a response and as batches.
 const FETCH_BYTES: Range<u64> = 32 << 10..2 << 20;
@@ -56,13 +56,13 @@ pub struct Match<'m> {
 }
 
 /// Returns what a search keeps of a match, or the schema that is needed for that.
-pub type Keep<'k, T> = &'k dyn Fn(&Match<'_>) -> Result<T, SchemaId>;
+pub type Keep<'k, T> = &'k dyn Fn(&Match<'_>) -> Result<T, Lookup>;
 
 /// Why a scan has paused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pause {
     /// The same batches must be fed again, once this schema was looked up.
-    Schema(SchemaId),
+    Schema(Lookup),
     /// The search has ended.
     Cancelled,
 }
@@ -219,7 +219,7 @@ impl<T> Scan<T> {
         Ok(())
     }
 
-    fn read_record(&mut self, reading: &mut Reading<'_, '_, T>, record: &Record<'_>) -> Result<(), SchemaId> {
+    fn read_record(&mut self, reading: &mut Reading<'_, '_, T>, record: &Record<'_>) -> Result<(), Lookup> {
         let (partition, order) = (self.window.partition, self.window.order);
         let is_in_time = reading.filter.times.contains(&record.timestamp.0);
         let verdict = if is_in_time { reading.matcher.test(partition, record)? } else { Verdict::Miss };

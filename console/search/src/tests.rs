@@ -42,12 +42,14 @@ fn read<T>(log: &Log, window: Window, filter: &Filter, decoder: &mut Decoder, ke
     while let Some((offset, _)) = scan.wanted() {
         let fetched = Vec::from_iter(batches.iter().copied().filter(|one| offset < one.header().next_offset()).take(2));
         let next = fetched.last().map_or(Offset(i64::MAX), |last| last.header().next_offset());
-        if let Err(Pause::Schema(id)) =
+        if let Err(Pause::Schema(lookup)) =
             scan.feed((&fetched, next), (filter, decoder, &mut Decompressor::new()), keep, &|| false)
         {
             let schema =
                 Schema::parse(ottla_formats::Format::Avro, AVRO, &[], Validation::New, &Limits::default()).unwrap();
-            decoder.schemas.insert(id, Some(schema).filter(|_| id == SchemaId::Number(1)).ok_or("unknown".to_owned()));
+            decoder
+                .schemas
+                .insert(lookup, Some(schema).filter(|_| lookup.id == SchemaId::Number(1)).ok_or("unknown".to_owned()));
         }
     }
     scan

@@ -16,8 +16,11 @@ Field = descriptor_pb2.FieldDescriptorProto
 
 
 def message_class(request):
-    """Stands in for protoc, for files with one flat message."""
+    """Stands in for protoc, for files with one flat message. Other files come as a descriptor in JSON."""
     pool = descriptor_pool.DescriptorPool()
+    if "descriptor" in request:
+        pool.Add(json_format.ParseDict(request["descriptor"], descriptor_pb2.FileDescriptorProto()))
+        return message_factory.GetMessageClass(pool.FindMessageTypeByName(request["message"]))
     for name, text in [*request.get("imports", {}).items(), ("main.proto", request["schema"])]:
         file = descriptor_pb2.FileDescriptorProto(name=name, syntax="proto3", package=re.search(r"package (\w+)", text)[1])
         file.dependency.extend(re.findall(r'import "(.*?)"', text))

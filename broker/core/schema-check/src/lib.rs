@@ -4,10 +4,9 @@
 //! [`Schemas`] is replayed from the registry's topic, which `replicas` reads. A [`Check`] inspects one batch while
 //! `records` validates it.
 //!
-//! Reading order: `id`, `names`, `schemas`, `check`.
+//! Reading order: `names`, `schemas`, `check`.
 
 mod check;
-mod id;
 mod names;
 mod schemas;
 

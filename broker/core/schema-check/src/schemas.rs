@@ -1,15 +1,15 @@
 //! The broker's copy of the registry's state, which producers' threads query while one task replays records into it.
 //!
-//! Only the default context counts, because an id does not say which context it belongs to.
+//! Only the default context counts. A registry looks there first, so readers find the schema that was checked, and a
+//! subject of the same name in another context cannot admit further ids.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_schema_log::subject::{self, DEFAULT_CONTEXT};
-use ottla_schema_log::{Guid, Skipped, State};
+use ottla_schema_log::{Guid, SchemaId, Skipped, State};
 use parking_lot::{Mutex, RwLock};
 
-use crate::id::SchemaId;
 use crate::names::RecordNames;
 
 /// The registered schemas.
@@ -38,7 +38,10 @@ impl Schemas {
         let (state, name) = (self.state.read(), subject::qualify(DEFAULT_CONTEXT, name));
         let alias = state.configs().get(&name).and_then(|config| config.alias.as_deref());
         let name = alias.filter(|alias| !alias.is_empty()).map(|alias| subject::resolve(&name, alias)).unwrap_or(name);
-        state.index().versions(&name).rev().any(|(_, version)| id.is_of(version))
+        state.index().versions(&name).rev().any(|(_, version)| match id {
+            SchemaId::Number(id) => id == i64::from(version.id),
+            SchemaId::Guid(guid) => guid == version.guid,
+        })
     }
 
     /// Returns the record names of a schema; `None` if it is unknown.
@@ -46,7 +49,7 @@ impl Schemas {
         let (guid, schema) = {
             let state = self.state.read();
             let (subject, number) = match id {
-                SchemaId::Number(id) => state.index().uses_of_id(DEFAULT_CONTEXT, id).next()?,
+                SchemaId::Number(id) => state.index().uses_of_id(DEFAULT_CONTEXT, id.try_into().ok()?).next()?,
                 SchemaId::Guid(guid) => state.index().uses_of_guid(DEFAULT_CONTEXT, guid).next()?,
             };
             let version = state.index().version(subject, number)?;

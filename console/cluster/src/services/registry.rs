@@ -1,4 +1,7 @@
 //! A client of a schema registry with Confluent's API. It resolves references, and remembers schemas by id.
+//!
+//! Each context of a registry has its own ids. Like Confluent's deserializers, the client sends the subject of a record's
+//! topic with its id, and the registry chooses the context.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,6 +10,8 @@ use std::time::Duration;
 use ottla_administration::rest::{RestClient, RestError, escaped};
 use ottla_formats::{Dependency, Format, Limits, Schema, Validation};
 use ottla_http::Method;
+use ottla_schema_log::{SchemaId, subject};
+use ottla_search::Lookup;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -24,7 +29,7 @@ const REFERENCES_MAX: usize = 256;
 #[derive(Debug)]
 pub struct Registry {
     client: RestClient,
-    /// The schemas by the path of their id or GUID.
+    /// The schemas by the path and the query that have returned them.
     remembered: Mutex<BTreeMap<String, Arc<Resolved>>>,
 }
 
@@ -33,6 +38,8 @@ pub struct Registry {
 pub struct Resolved {
     /// Its id.
     pub id: i64,
+    /// The context of its id and of its references.
+    pub context: String,
     /// Its format.
     pub format: Format,
     /// Its text.
@@ -88,38 +95,51 @@ impl Registry {
         self.client.url()
     }
 
-    /// Returns the schema with an id.
+    /// Returns the schema that a key or a value of a topic names. A GUID has an id in each context, so its id is 0.
     ///
     /// # Errors
     /// If the registry does not answer, or refuses. An unknown id gives an error that `is_not_found`.
-    pub async fn by_id(&self, id: i64) -> Result<Arc<Resolved>, RestError> {
-        self.immutable(format!("/schemas/ids/{id}"), id).await
+    pub async fn look_up(&self, topic: &str, Lookup { side, id }: Lookup) -> Result<Arc<Resolved>, RestError> {
+        let (path, query, number) = match id {
+            SchemaId::Number(number) => {
+                (format!("/schemas/ids/{id}"), format!("?subject={}", escaped(&side.subject(topic))), number)
+            }
+            SchemaId::Guid(_) => (format!("/schemas/guids/{id}"), String::new(), 0),
+        };
+        let address = format!("{path}{query}");
+        if let Some(known) = self.remembered.lock().get(&address) {
+            return Ok(Arc::clone(known));
+        }
+        let mut found: Version = self.get(&address).await?;
+        // The response has no subject if it is not the topic's, or if the registry is older.
+        if found.subject.is_empty() {
+            found.subject = match id {
+                SchemaId::Number(_) => self.first(&format!("{path}/versions{query}&deleted=true"), "subject").await?,
+                SchemaId::Guid(_) => format!(":{}:", self.first(&format!("{path}/ids"), "context").await?),
+            };
+        }
+        let resolved = Arc::new(self.resolve(Version { id: number, ..found }).await?);
+        let mut known = self.remembered.lock();
+        let bytes: usize = known.iter().map(|(address, one)| address.len() + one.bytes()).sum();
+        if REMEMBERED_BYTES_MAX < bytes + resolved.bytes() {
+            known.clear();
+        }
+        known.insert(address, Arc::clone(&resolved));
+        Ok(resolved)
     }
 
-    /// Returns the schema with a GUID. A GUID stands for an id in each context, so the result's id is 0.
+    /// Returns the subjects that have the schema with an id of a context, each with its version. They may belong to any
+    /// topic. `deleted` includes the versions that were deleted softly.
     ///
     /// # Errors
-    /// See [`Registry::by_id`].
-    pub async fn by_guid(&self, guid: &str) -> Result<Arc<Resolved>, RestError> {
-        self.immutable(format!("/schemas/guids/{}", escaped(guid)), 0).await
-    }
-
-    /// Returns the subjects that have the schema with an id, each with its version. They may belong to any topic.
-    ///
-    /// # Errors
-    /// See [`Registry::by_id`].
-    pub async fn versions_of(&self, id: i64) -> Result<Vec<(String, i64)>, RestError> {
-        let found: Vec<Version> = self.get(&format!("/schemas/ids/{id}/versions")).await?;
+    /// See [`Registry::look_up`].
+    pub async fn versions_of(&self, context: &str, id: i64, deleted: bool) -> Result<Vec<(String, i64)>, RestError> {
+        let mut path = format!("/schemas/ids/{id}/versions?deleted={deleted}");
+        if context != subject::DEFAULT_CONTEXT {
+            path = format!("{path}&subject={}", escaped(&subject::qualify(context, "")));
+        }
+        let found: Vec<Version> = self.get(&path).await?;
         Ok(found.into_iter().map(|one| (one.subject, one.version)).collect())
-    }
-
-    /// Returns the subjects that have the schema with an id, also in a version that was deleted softly.
-    ///
-    /// # Errors
-    /// See [`Registry::by_id`].
-    pub async fn subjects_of(&self, id: i64) -> Result<Vec<String>, RestError> {
-        let found: Vec<Version> = self.get(&format!("/schemas/ids/{id}/versions?deleted=true")).await?;
-        Ok(found.into_iter().map(|one| one.subject).collect())
     }
 
     /// Returns the newest schema of a subject, if it has one.
@@ -159,21 +179,16 @@ impl Registry {
         self.client.send(method, path, body, CALL_MAX).await
     }
 
-    async fn immutable(&self, path: String, id: i64) -> Result<Arc<Resolved>, RestError> {
-        if let Some(known) = self.remembered.lock().get(&path) {
-            return Ok(Arc::clone(known));
+    /// Returns a field of a list's first entry. It is empty if the registry does not offer the list to this caller.
+    async fn first(&self, path: &str, field: &str) -> Result<String, RestError> {
+        match self.send(Method::GET, path, None).await {
+            Ok(list) => Ok(list[0][field].as_str().unwrap_or_default().to_owned()),
+            Err(RestError::Refused { status: 400..=405 | 422 | 501, .. }) => Ok(String::new()),
+            Err(error) => Err(error),
         }
-        let found: Version = self.get(&path).await?;
-        let resolved = Arc::new(self.resolve(Version { id, ..found }).await?);
-        let mut known = self.remembered.lock();
-        if REMEMBERED_BYTES_MAX < known.values().map(|one| one.bytes()).sum::<usize>() + resolved.bytes() {
-            known.clear();
-        }
-        known.insert(path, Arc::clone(&resolved));
-        Ok(resolved)
     }
 
-    /// Reads the references depth first.
+    /// Reads the references depth first, each in the context of the subject that refers to it.
     ///
     /// # Errors
     /// See [`Registry::latest`].
@@ -181,29 +196,28 @@ impl Registry {
         let format = root.schema_type.as_deref().map_or(Some(Format::Avro), Format::from_name);
         let format = format.ok_or_else(|| self.client.unusable(&"the schema has an unknown format"))?;
         let (mut dependencies, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
-        let mut path = vec![(None, root.references.unwrap_or_default().into_iter())];
-        while let Some((_, references)) = path.last_mut() {
+        let context = subject::context(&root.subject).to_owned();
+        let mut path = vec![(None, root.subject, root.references.unwrap_or_default().into_iter())];
+        while let Some((_, parent, references)) = path.last_mut() {
             let Some(reference) = references.next() else {
-                dependencies.extend(path.pop().and_then(|(dependency, _)| dependency));
+                dependencies.extend(path.pop().and_then(|(dependency, ..)| dependency));
                 continue;
             };
             if !seen.insert(reference.name.clone()) {
                 continue;
             }
+            let name = subject::resolve(parent, &reference.subject);
             // A version that was deleted softly still serves the schemas that refer to it.
-            let address = format!(
-                "/subjects/{}/versions/{}?deleted=true",
-                subject_segment(&reference.subject),
-                reference.version
-            );
+            let address = format!("/subjects/{}/versions/{}?deleted=true", subject_segment(&name), reference.version);
             let found: Version = self.get(&address).await?;
             bytes += found.schema.len();
             if REFERENCES_MAX < seen.len() || Limits::default().total_bytes_max < bytes {
                 return Err(self.client.unusable(&"the schema has too many references, or too large ones"));
             }
-            path.push((Some((reference.name, found.schema)), found.references.unwrap_or_default().into_iter()));
+            let (name, references) = (subject::resolve(&name, &found.subject), found.references.unwrap_or_default());
+            path.push((Some((reference.name, found.schema)), name, references.into_iter()));
         }
-        Ok(Resolved { id: root.id, format, text: root.schema, dependencies })
+        Ok(Resolved { id: root.id, context, format, text: root.schema, dependencies })
     }
 }
 
@@ -216,6 +230,11 @@ impl Resolved {
         let dependencies: Vec<_> = self.dependencies.iter().map(|(name, text)| Dependency { name, text }).collect();
         Schema::parse(self.format, &self.text, &dependencies, Validation::Stored, &Limits::default())
             .map_err(|error| error.to_string())
+    }
+
+    /// Returns whether two schemas describe the same data, whatever their ids and contexts.
+    pub fn is_same_as(&self, other: &Resolved) -> bool {
+        (self.format, &self.text, &self.dependencies) == (other.format, &other.text, &other.dependencies)
     }
 
     fn bytes(&self) -> usize {

@@ -1,12 +1,16 @@
 //! "Send to": copies chosen messages to a topic. Keys, values and headers keep their bytes, and one more header says
 //! where each came from. A copy gets a new timestamp, or the target's retention might delete it at once.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use ottla_client::{Header, NewRecord};
 use ottla_console_cluster::journal::{Change, Subject};
 use ottla_console_cluster::{Action, Call, Preview, Problem, Reply, Severity, command};
 use ottla_http::StatusCode;
-use ottla_search::{Filter, Match};
+use ottla_search::{Filter, Framing, Lookup, Match, SchemaId, Side};
 use serde::Deserialize;
+use tokio::time::timeout;
 use ts_rs::TS;
 
 use super::export::{Stretch, stretches};
@@ -19,6 +23,8 @@ const ORIGIN_HEADER: &str = "ottla.copied-from";
 const BYTES_MAX: usize = 16 << 20;
 /// A longer command is left out of the journal, whose entries are all kept in memory.
 const JOURNAL_COMMAND_BYTES_MAX: usize = 2048;
+/// The wait for all schemas of the messages. Binary data may look like a new id in each of them.
+const SCHEMAS_WAIT: Duration = Duration::from_secs(5);
 
 #[derive(Deserialize, TS)]
 #[ts(rename = "MessageSelection")]
@@ -68,6 +74,14 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     }
     if topic == to {
         preview = preview.consequence(Severity::Look, "This is their own topic, so its readers get them twice.");
+    } else if let Some(reason) = Box::pin(misreading(&source, to, &records)).await {
+        // With another schema, a masked field has another name. Without masks, the target may be the one that reads
+        // the messages rightly, as after a dead-letter topic.
+        preview = if source.masks.is_empty() {
+            preview.consequence(Severity::Look, reason)
+        } else {
+            preview.refused(reason, "The masks could miss their fields. Choose a topic with the same schemas.")
+        };
     }
     if !action.is_cleared(&preview)? {
         return Ok(preview.reply(()));
@@ -99,6 +113,38 @@ async fn read(source: &Source, stretches: &[Stretch]) -> Result<Vec<NewRecord>, 
         }
     }
     Ok(records)
+}
+
+/// Returns why the readers of another topic may decode the records with other schemas. An id keeps its bytes, but the
+/// topic decides its context.
+async fn misreading(source: &Source, to: &str, records: &[NewRecord]) -> Option<String> {
+    let registry = source.registry.as_ref()?;
+    let mut lookups = BTreeSet::new();
+    for record in records {
+        let headers =
+            record.headers.iter().map(|one| ottla_records::Header { key: &one.name, value: one.value.as_deref() });
+        for (side, bytes) in [(Side::Key, &record.key), (Side::Value, &record.value)] {
+            let framing =
+                bytes.as_deref().and_then(|bytes| Framing::read(bytes, side, headers.clone()).ok()??.with_long_id());
+            let id = framing.map(|framing| framing.id).filter(|id| matches!(id, SchemaId::Number(_)));
+            lookups.extend(id.map(|id| Lookup { side, id }));
+        }
+    }
+    let unknown = |why: &dyn std::fmt::Display| format!("The schemas of topic {to} cannot be compared: {why}.");
+    let comparing = async {
+        for lookup in lookups {
+            match tokio::try_join!(registry.look_up(&source.topic, lookup), registry.look_up(to, lookup)) {
+                Ok((here, there)) if !here.is_same_as(&there) => {
+                    let (id, topic) = (lookup.id, &source.topic);
+                    return Some(format!("The id {id} stands for another schema in topic {to} than in {topic}."));
+                }
+                Err(error) if !error.is_not_found() => return Some(unknown(&error)),
+                _ => {}
+            }
+        }
+        None
+    };
+    timeout(SCHEMAS_WAIT, comparing).await.unwrap_or_else(|_| Some(unknown(&"the registry has not answered in time")))
 }
 
 fn copy_of(topic: &str, Match { partition, record, .. }: &Match<'_>) -> NewRecord {

@@ -11,7 +11,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::{StreamExt, stream};
 use ottla_console_cluster::{Call, Problem, Reply, Zone};
 use ottla_http::{Body, Bytes, StatusCode};
-use ottla_search::{Filter, Format, Match, Part, SchemaId, Side};
+use ottla_search::{Filter, Format, Lookup, Match, Part, Side};
 use serde_json::{Value, json};
 
 use super::plan::Plan;
@@ -125,7 +125,7 @@ pub(super) fn as_json(bytes: Option<&[u8]>) -> Value {
 }
 
 /// Returns a message with its bytes. A masked part has the text that the page shows.
-fn json_line(topic: &str, found: &Match<'_>) -> Result<String, SchemaId> {
+fn json_line(topic: &str, found: &Match<'_>) -> Result<String, Lookup> {
     let Match { partition, record, decoder, .. } = *found;
     let field = |part: &Part<'_>| if part.is_masked() { json!(part.text()) } else { as_json(part.raw) };
     let side = |side, bytes| {
@@ -146,7 +146,7 @@ fn json_line(topic: &str, found: &Match<'_>) -> Result<String, SchemaId> {
 }
 
 /// Returns a message with the texts that the page shows.
-fn csv_line(found: &Match<'_>) -> Result<String, SchemaId> {
+fn csv_line(found: &Match<'_>) -> Result<String, Lookup> {
     let Match { partition, record, decoder, .. } = *found;
     let (key, value) = (decoder.part(record, Side::Key)?, decoder.part(record, Side::Value)?);
     let header = |name: &str, value: &Part<'_>| match value.format {

@@ -7,7 +7,8 @@ use ottla_client::{Edge, OffsetQuery};
 use ottla_console_cluster::{Call, Exact, Operation, Problem, Refusal, Reply, Time};
 use ottla_http::StatusCode;
 use ottla_records::TimestampType;
-use ottla_search::{Filter, Format, Match, Merge, Order, Ranges, SchemaId, Side};
+use ottla_schema_log::subject;
+use ottla_search::{Filter, Format, Lookup, Match, Merge, Order, Ranges, SchemaId, Side};
 use serde::Serialize;
 use serde::de::IntoDeserializer;
 use ts_rs::TS;
@@ -145,8 +146,8 @@ async fn open(call: &Call, source: &Source) -> Result<(Option<Message>, Vec<Row>
     let job = Job::new(Filter::all(), move |found| Message::new(found, level));
     let mut message = read_exactly(&mut reader, (partition, offset), &job).await?;
     for piece in [&mut message.key, &mut message.value] {
-        if let Some(id) = piece.schema_id {
-            piece.schema = Some(Box::pin(describe_schema(&mut reader, id)).await);
+        if let Some(lookup) = piece.schema_id {
+            piece.schema = Some(Box::pin(describe_schema(&mut reader, lookup)).await);
         }
     }
     Ok((Some(message), neighbours))
@@ -169,23 +170,28 @@ async fn logs(reader: &mut Reader, partitions: &[i32]) -> Result<Ranges, Problem
     }
 }
 
-async fn describe_schema(reader: &mut Reader, id: SchemaId) -> PieceSchema {
-    let text = reader.schema(id).await.ok().map(|schema| schema.text.clone());
-    let versions = match (id, &reader.source.registry) {
-        (SchemaId::Number(id), Some(registry)) if text.is_some() => Box::pin(registry.versions_of(id)).await.ok(),
+async fn describe_schema(reader: &mut Reader, lookup: Lookup) -> PieceSchema {
+    let schema = reader.schema(lookup).await.ok();
+    let versions = match (lookup.id, &schema, &reader.source.registry) {
+        (SchemaId::Number(id), Some(schema), Some(registry)) => {
+            Box::pin(registry.versions_of(&schema.context, id, false)).await.ok()
+        }
         _ => None,
     };
     // Other subjects belong to topics that the visitor may not be allowed to see.
-    let is_own = |subject: &str| {
-        subject.strip_prefix(&reader.source.topic).is_some_and(|rest| ["-key", "-value"].contains(&rest))
-    };
-    let subject = versions.into_iter().flatten().find(|(subject, _)| is_own(subject));
-    PieceSchema { id: id.to_string(), text, subject: subject.map(|(subject, version)| (subject, version as i32)) }
+    let own = [Side::Key, Side::Value].map(|side| side.subject(&reader.source.topic));
+    let is_own = |name: &str| own.iter().any(|own| own == subject::split(name).1);
+    let subject = versions.into_iter().flatten().find(|(name, _)| is_own(name));
+    PieceSchema {
+        id: lookup.id.to_string(),
+        text: schema.map(|schema| schema.text.clone()),
+        subject: subject.map(|(name, version)| (name, version as i32)),
+    }
 }
 
 impl Message {
     /// `level` is 1 if the whole message is wanted, and else 0.
-    fn new(found: &Match<'_>, level: usize) -> Result<Message, SchemaId> {
+    fn new(found: &Match<'_>, level: usize) -> Result<Message, Lookup> {
         let Match { partition, record, batch, decoder } = *found;
         let (attributes, (headers_max, header_bytes_max)) = (batch.header().attributes, HEADERS_MAX[level]);
         let header = |header: ottla_search::HeaderPart<'_>| Header {

@@ -17,7 +17,7 @@ use ottla_console_cluster::services::{Registry, Resolved};
 use ottla_console_cluster::{Call, Connection, Problem, Tried};
 use ottla_http::StatusCode;
 use ottla_records::Decompressor;
-use ottla_search::{Decoder, Filter, Format, Masks, Match, Merge, Pause, Scan, SchemaId, Window};
+use ottla_search::{Decoder, Filter, Format, Lookup, Masks, Match, Merge, Pause, Scan, SchemaId, Window};
 use tokio::time::{Instant, timeout};
 
 use crate::schemas::rights::may_read_schema;
@@ -55,7 +55,7 @@ pub(super) struct Job<T> {
     pub(super) weigh: fn(&T) -> usize,
 }
 
-type Keep<T> = dyn Fn(&Match<'_>) -> Result<T, SchemaId> + Send + Sync;
+type Keep<T> = dyn Fn(&Match<'_>) -> Result<T, Lookup> + Send + Sync;
 
 /// One worker's connections and buffers.
 pub(super) struct Reader {
@@ -92,7 +92,7 @@ impl Source {
 impl<T> Job<T> {
     pub(super) fn new(
         filter: Filter,
-        keep: impl Fn(&Match<'_>) -> Result<T, SchemaId> + Send + Sync + 'static,
+        keep: impl Fn(&Match<'_>) -> Result<T, Lookup> + Send + Sync + 'static,
     ) -> Job<T> {
         Job { filter: Arc::new(filter), keep: Arc::new(keep), weigh: |_| 0 }
     }
@@ -223,23 +223,19 @@ impl Reader {
 
     /// Returns a schema, or why it is not available. The console asks with its own credentials, so the visitor must have
     /// read a message that names it. Rights are checked here, because even a decoding error reveals field names.
-    pub(super) async fn schema(&mut self, id: SchemaId) -> Result<Arc<Resolved>, String> {
+    pub(super) async fn schema(&mut self, lookup: Lookup) -> Result<Arc<Resolved>, String> {
         let registry = self.source.registry.as_ref().ok_or("the console knows no registry for this cluster")?;
         self.registry_failure.clone().map_or(Ok(()), Err)?;
         let Source { call, topic, .. } = &self.source;
         let answer = timeout(SCHEMA_WAIT, async {
-            let found = match id {
-                SchemaId::Number(id) => Box::pin(registry.by_id(id)).await,
-                SchemaId::Guid(_) => Box::pin(registry.by_guid(&id.to_string())).await,
-            };
-            let schema = match found {
+            let schema = match Box::pin(registry.look_up(topic, lookup)).await {
                 Err(error) if error.is_not_found() => return Ok(Err("the registry does not have it")),
                 found => found.map_err(|error| error.to_string())?,
             };
             // A GUID is a digest of its schema, and cannot be guessed.
-            let SchemaId::Number(id) = id else { return Ok(Ok(schema)) };
+            let SchemaId::Number(_) = lookup.id else { return Ok(Ok(schema)) };
             let may_read =
-                Box::pin(may_read_schema(call, registry, topic, id)).await.map_err(|problem| problem.answer)?;
+                Box::pin(may_read_schema(call, registry, topic, &schema)).await.map_err(|problem| problem.answer)?;
             Ok::<_, String>(may_read.then_some(schema).ok_or("you may read none of its subjects"))
         });
         let failure = match answer.await {
@@ -304,9 +300,9 @@ impl Reader {
                 // The runtime is shutting down.
                 Err(_) => return std::future::pending().await,
             };
-            if let Ok(Err(Pause::Schema(id))) = fed {
-                let schema = self.schema(id).await;
-                tools.0.schemas.insert(id, schema.and_then(|schema| schema.parse()));
+            if let Ok(Err(Pause::Schema(lookup))) = fed {
+                let schema = self.schema(lookup).await;
+                tools.0.schemas.insert(lookup, schema.and_then(|schema| schema.parse()));
                 self.tools = Some(tools);
                 continue;
             }

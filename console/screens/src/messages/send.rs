@@ -13,7 +13,8 @@ use ottla_console_cluster::{
     Action, Call, Connection, Exact, Operation, Operations, Preview, Problem, Reply, Severity, Tried, command,
 };
 use ottla_http::StatusCode;
-use ottla_search::{Filter, Format, Side, encode};
+use ottla_schema_log::framing::read_message_indexes;
+use ottla_search::{Filter, Format, Framing, Match, Side, encode, encode_with_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use ts_rs::TS;
@@ -54,10 +55,13 @@ pub(super) struct Checked {
     place: Option<(i32, Exact)>,
 }
 
-/// A schema, with the bytes that name it and its Protobuf message.
-struct Framing {
-    schema: Arc<Resolved>,
+/// The bytes that name a schema, and the Protobuf message.
+#[derive(Default)]
+struct Naming {
     prefix: Vec<u8>,
+    header: Option<Header>,
+    /// Whether the header has Protobuf's message indexes, which the data then lacks.
+    has_indexes_in_header: bool,
     type_name: Option<String>,
 }
 
@@ -142,50 +146,79 @@ async fn build(
         let invalid = || Problem::invalid("partition", &rule, &draft.partition, "Leave it empty to choose by the key.");
         record.partition = Some(number.ok_or_else(invalid)?);
     }
-    let parts =
-        [("key", Side::Key, &draft.key, &mut record.key), ("value", Side::Value, &draft.value, &mut record.value)];
-    for (field, side, part, bytes) in parts {
-        if ![Format::Avro, Format::Protobuf, Format::JsonSchema].contains(&part.format) {
-            *bytes = encode(&part.text, part.format).map_err(|rule| unfit(field, &rule))?;
-            continue;
-        }
-        let Framing { schema, prefix, type_name } = framing(draft, reader, field, side).await?;
-        schemas.push((field, schema.id));
-        let text = part.text.clone();
-        let encoding = tokio::task::spawn_blocking(move || {
-            let codec = schema.parse()?.into_codec().map_err(|error| error.to_string())?;
-            codec.encode(&text, type_name.as_deref()).map_err(|error| error.to_string())
-        });
-        let data = encoding.await.unwrap_or_else(|error| Err(error.to_string())).map_err(|rule| unfit(field, &rule))?;
-        *bytes = Some([prefix, data].concat());
-    }
     for (index, (name, value)) in draft.headers.iter().enumerate() {
         let value = encode(&value.text, value.format).map_err(|rule| unfit(&format!("header {index}"), &rule))?;
         record.headers.push(Header { name: name.clone().into(), value });
     }
+    for (side, part, bytes) in
+        [(Side::Key, &draft.key, &mut record.key), (Side::Value, &draft.value, &mut record.value)]
+    {
+        let field = side.name();
+        if ![Format::Avro, Format::Protobuf, Format::JsonSchema].contains(&part.format) {
+            *bytes = encode(&part.text, part.format).map_err(|rule| unfit(field, &rule))?;
+            continue;
+        }
+        let (schema, mut naming) = find_schema(draft, reader, side).await?;
+        schemas.push((field, schema.id));
+        // Readers would prefer a header of the form to the id with which the data is written.
+        record.headers.retain(|header| side.id_header(&header.name).is_none());
+        record.headers.extend(naming.header.take());
+        let text = part.text.clone();
+        let encoding = tokio::task::spawn_blocking(move || naming.encode(&text, side, &schema));
+        *bytes =
+            Some(encoding.await.unwrap_or_else(|error| Err(error.to_string())).map_err(|rule| unfit(field, &rule))?);
+    }
     Ok((record, schemas))
 }
 
-async fn framing(draft: &Draft, reader: &mut Reader, field: &str, side: Side) -> Result<Framing, Problem> {
+async fn find_schema(draft: &Draft, reader: &mut Reader, side: Side) -> Result<(Arc<Resolved>, Naming), Problem> {
+    let field = side.name();
     let job = Job::new(Filter::all(), move |found| {
         let part = found.decoder.part(found.record, side)?;
-        Ok(part.schema.map(|id| (id, part.prefix.to_vec(), part.type_name)))
+        Ok(part.schema.zip(Naming::of(found, side, part.type_name)))
     });
     if let Some((partition, offset)) = draft.like
-        && let Some((id, prefix, type_name)) = open::read_exactly(reader, (partition, offset.0), &job).await?
+        && let Some((lookup, naming)) = open::read_exactly(reader, (partition, offset.0), &job).await?
     {
-        let schema =
-            reader.schema(id).await.map_err(|reason| unfit(field, &format!("needs schema {id}, but {reason}")))?;
-        return Ok(Framing { schema, prefix, type_name });
+        let missing = |reason| unfit(field, &format!("needs schema {}, but {reason}", lookup.id));
+        return Ok((reader.schema(lookup).await.map_err(missing)?, naming));
     }
     let registry = reader.source.registry.as_ref();
     let registry = registry.ok_or_else(|| unfit(field, "needs a schema, but the console knows no registry"))?;
-    let subject = format!("{}-{field}", draft.topic);
+    let subject = side.subject(&draft.topic);
     let latest =
         Box::pin(registry.latest(&subject)).await.map_err(|error| unfit(field, &format!("needs a schema: {error}")))?;
     let schema =
         latest.ok_or_else(|| unfit(field, &format!("needs a schema, but the registry has no subject {subject}")))?;
-    Ok(Framing { prefix: [&[0], &(schema.id as i32).to_be_bytes()[..]].concat(), schema, type_name: None })
+    let prefix = [&[0], &(schema.id as i32).to_be_bytes()[..]].concat();
+    Ok((schema, Naming { prefix, ..Naming::default() }))
+}
+
+impl Naming {
+    /// Returns how the key or the value of a message names its schema.
+    fn of(Match { record, .. }: &Match<'_>, side: Side, type_name: Option<String>) -> Option<Naming> {
+        let bytes = if side == Side::Key { record.key } else { record.value }?;
+        let Framing { header, after_id, data, .. } =
+            Framing::read(bytes, side, record.headers.iter()).ok()??.with_long_id()?;
+        Some(Naming {
+            prefix: bytes[..bytes.len() - data.len()].to_vec(),
+            header: header.map(|one| Header { name: one.key.to_vec(), value: one.value.map(<[u8]>::to_vec) }),
+            has_indexes_in_header: header.is_some() && !after_id.is_empty(),
+            type_name,
+        })
+    }
+
+    fn encode(&self, text: &str, side: Side, schema: &Resolved) -> Result<Vec<u8>, String> {
+        let (format, codec) = (schema.format.into(), schema.parse()?.into_codec().map_err(|error| error.to_string())?);
+        let has_indexes_in_header = format == Format::Protobuf && self.has_indexes_in_header;
+        if has_indexes_in_header && self.type_name.is_none() {
+            return Err("needs the Protobuf message of the original, which cannot be read".to_owned());
+        }
+        let encoded = encode_with_schema(text, side, (format, &codec), self.type_name.as_deref());
+        let encoded = encoded.map_err(|error| error.to_string())?;
+        let indexes = has_indexes_in_header.then(|| read_message_indexes(&encoded)).flatten();
+        Ok([&self.prefix[..], indexes.map_or(&encoded[..], |(_, data)| data)].concat())
+    }
 }
 
 fn unfit(field: &str, rule: &str) -> Problem {
@@ -204,4 +237,36 @@ fn produce_command(topic: &str, record: &NewRecord) -> String {
     let (print, send) =
         (command(["printf", "%s\\n", &line.to_string()]), command(["ottla", "produce", topic, "--json"]));
     format!("{print} |\n  {send}{partition}")
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_console_cluster::{Cluster, ClusterSettings};
+    use ottla_harness::ottla_broker::OttlaBroker;
+
+    use super::*;
+    use crate::topics::tests::post;
+
+    #[tokio::test]
+    async fn a_tombstone_goes_to_the_partition_of_its_original_or_must_name_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let broker = OttlaBroker::start_configured(folder.path(), &["num.partitions=7".to_owned()]).unwrap();
+        let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
+        let cluster = Cluster::start(ClusterSettings::default(), connection);
+        let call = post(&cluster, "messages/send", &json!({}));
+        // Java's partitioner would choose partition 5.
+        let original =
+            NewRecord { key: Some("a".into()), value: Some("1".into()), partition: Some(4), ..Default::default() };
+        Box::pin(produce(&call, "t", &[original])).await.unwrap();
+        for (key, format, expected) in [("a", "null", Ok(Some(4))), ("b", "text", Ok(None)), ("b", "null", Err(()))] {
+            let (key, value) = (json!({"format": "text", "text": key}), json!({"format": format, "text": ""}));
+            let draft =
+                json!({"topic": "t", "partition": "", "key": key, "value": value, "headers": [], "like": [4, "0"]});
+            let draft: Draft = serde_json::from_str(&draft.to_string()).unwrap();
+            let built = Box::pin(build(&draft, &mut Source::new(&call, "t").reader(), 7)).await;
+            let partition = built.map(|(record, _)| record.partition);
+            assert_eq!(partition.map_err(|problem| assert!(problem.answer.starts_with("partition must"))), expected);
+        }
+        cluster.close();
+    }
 }

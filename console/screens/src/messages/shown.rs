@@ -1,7 +1,7 @@
 //! Messages as the page gets them. Keys and values are text that the page never parses, so numbers stay exact.
 
 use ottla_console_cluster::{Exact, Time};
-use ottla_search::{Format, Match, Part, SchemaId, Side, hex};
+use ottla_search::{Format, Lookup, Match, Part, Side, hex};
 use serde::Serialize;
 use ts_rs::TS;
 
@@ -52,7 +52,7 @@ pub(super) struct Piece {
     pub(super) type_name: Option<String>,
     pub(super) schema: Option<PieceSchema>,
     #[serde(skip)]
-    pub(super) schema_id: Option<SchemaId>,
+    pub(super) schema_id: Option<Lookup>,
 }
 
 /// The schema that a key or a value names.
@@ -67,7 +67,7 @@ pub(super) struct PieceSchema {
 
 impl Row {
     /// Returns the row of a message. If `wanted` occurs in its value, the row shows that part.
-    pub(super) fn new(found: &Match<'_>, wanted: Option<&str>) -> Result<Row, SchemaId> {
+    pub(super) fn new(found: &Match<'_>, wanted: Option<&str>) -> Result<Row, Lookup> {
         let Match { partition, record, decoder, .. } = *found;
         let (key, value) = (decoder.part(record, Side::Key)?, decoder.part(record, Side::Value)?);
         Ok(Row {

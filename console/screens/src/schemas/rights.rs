@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_console_cluster::services::Registry;
+use ottla_console_cluster::services::{Registry, Resolved};
 use ottla_console_cluster::{Call, Operation, Problem, Refusal, Tried};
 use ottla_registry_api::{Access, topic_of};
 use parking_lot::Mutex;
@@ -15,23 +15,30 @@ const OPEN_SCHEMAS_MAX: usize = 10_000;
 /// The brokers' answer about the topics of some subjects. All other topics count as forbidden.
 pub(crate) struct Rights(pub(crate) ottla_registry_api::Rights);
 
-/// The ids of schemas that every reader of a topic may read, each with its registry and that topic. They need no further
+/// The ids of schemas that every reader of a topic may read, each with its registry, that topic and its context. They need no further
 /// call, so messages are still decoded while the registry is down.
 #[derive(Default)]
-struct OpenSchemas(Mutex<BTreeSet<(String, String, i64)>>);
+struct OpenSchemas(Mutex<BTreeSet<(String, String, String, i64)>>);
 
 /// Returns whether a visitor who has read a message of a topic may read the schema that it names. Whoever writes a
 /// message can put any id into it.
-pub(crate) async fn may_read_schema(call: &Call, registry: &Registry, topic: &str, id: i64) -> Result<bool, Problem> {
-    let (open, key) = (call.cluster.part::<OpenSchemas>(), (registry.url().to_owned(), topic.to_owned(), id));
+pub(crate) async fn may_read_schema(
+    call: &Call,
+    registry: &Registry,
+    topic: &str,
+    schema: &Resolved,
+) -> Result<bool, Problem> {
+    let open = call.cluster.part::<OpenSchemas>();
+    let key = (registry.url().to_owned(), topic.to_owned(), schema.context.clone(), schema.id);
     if open.0.lock().contains(&key) {
         return Ok(true);
     }
-    let subjects = match registry.subjects_of(id).await {
+    let versions = match registry.versions_of(&schema.context, schema.id, true).await {
         // Some registries cannot list the subjects of a schema, and answer 404.
         Err(error) if error.is_not_found() => Vec::new(),
         listed => listed.map_err(|error| Problem::of_service("find the subjects of the schema", &error))?,
     };
+    let subjects: Vec<String> = versions.into_iter().map(|(subject, _)| subject).collect();
     if subjects.iter().any(|subject| topic_of(subject).is_none_or(|own| own == topic)) {
         let mut open = open.0.lock();
         if OPEN_SCHEMAS_MAX <= open.len() {

@@ -165,7 +165,8 @@ async fn users(call: &Call, registry: &Registry, shown: &Version) -> Result<Vec<
     ids.push(shown.id);
     let mut subjects = BTreeSet::new();
     for id in ids {
-        subjects.extend(registry.versions_of(id).await.unwrap_or_default().into_iter().map(|(subject, _)| subject));
+        let versions = registry.versions_of(ottla_schema_log::subject::context(&shown.subject), id, false).await;
+        subjects.extend(versions.unwrap_or_default().into_iter().map(|(subject, _)| subject));
     }
     subjects.remove(&shown.subject);
     let mut subjects = Vec::from_iter(subjects);

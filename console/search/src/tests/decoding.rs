@@ -47,6 +47,35 @@ fn each_message_is_shown_in_its_format() {
 }
 
 #[test]
+fn only_a_key_may_have_further_bytes_and_a_mask_hides_them() {
+    let windowed = [ORDER, b"\0\0\x01\x8b4242"].concat();
+    let log = single(Some(&windowed), Some(&windowed), &[]);
+    let key = |card, suffix| format!(r#"{{"@key":{{"id":4711,"card":"{card}","state":"PAID"}},"@suffix":"{suffix}"}}"#);
+    assert_eq!(shown(&log, Side::Key, decoder("", "hide")), format!("Avro {}", key("42424242", "0000018b34323432")));
+    assert_eq!(shown(&log, Side::Key, decoder("card", "hide")), format!("Avro masked {}", key("••••", "••••")));
+    assert!(shown(&log, Side::Value, decoder("", "hide")).starts_with("Hex! "));
+    assert_eq!(verdict(&log, "where key.id == 4711", decoder("", "hide")), "match");
+    assert_ne!(verdict(&log, "34323432", decoder("card", "hide")), "match");
+}
+
+#[test]
+fn binary_data_that_begins_like_a_guid_costs_few_lookups() {
+    let (mut decoder, mut lookups) = (decoder("", "hide"), 0);
+    for byte in 0..200 {
+        let log = value(&[&[1][..], &[byte; 20]].concat());
+        let (batch, decompressor) = (BatchView::parse(&log[&0][0]).unwrap(), &mut Decompressor::new());
+        let record = batch.records(decompressor, 100).unwrap().next().unwrap().unwrap();
+        if let Err(lookup) = decoder.part(&record, Side::Value) {
+            decoder.schemas.insert(lookup, Err("unknown".to_owned()));
+            lookups += 1;
+        }
+        let part = decoder.part(&record, Side::Value).unwrap();
+        assert_eq!((part.format, part.failure), (Format::Hex, None));
+    }
+    assert_eq!(lookups, 8);
+}
+
+#[test]
 fn a_committed_offset_is_readable() {
     let log = single(Some(b"\0\x01\0\x07billing\0\x06orders\0\0\0\x03"), None, &[]);
     let text = shown(&log, Side::Key, Decoder::new("__consumer_offsets", Masks::of_topic(&[], "", b""), None));

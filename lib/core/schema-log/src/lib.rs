@@ -2,12 +2,13 @@
 //! here, so the broker can link this crate.
 //!
 //! [`State`] is all that a registry knows. [`Index`] is the part without schema texts, which is enough to check the id in
-//! a record. Both also read the logs of Karapace and Redpanda.
+//! a record. Both also read the logs of Karapace and Redpanda. [`Framing`] is the only reader of that id.
 //!
-//! Reading order: [`subject`], [`schema`], [`contract`], [`config`], [`record`], [`index`], [`state`].
+//! Reading order: [`subject`], [`schema`], [`contract`], [`config`], [`record`], [`index`], [`state`], [`framing`].
 
 pub mod config;
 pub mod contract;
+pub mod framing;
 pub mod index;
 pub mod record;
 pub mod schema;
@@ -16,6 +17,7 @@ pub mod subject;
 
 pub use config::{Config, Level, Mode, Policy};
 pub use contract::{Metadata, Rule, RuleSet};
+pub use framing::{Framing, SchemaId, Side};
 pub use index::{Index, Version};
 pub use record::{Entry, Record, Registration, Skipped};
 pub use schema::{Guid, Reference, Schema};

@@ -44,8 +44,10 @@ async fn a_message_opens_only_the_schemas_that_its_reader_may_read() {
     let registry = tokio::spawn(Server::default().serve(socket, Stop::default(), respond));
     let settings = ClusterSettings { services: Services::read(&url).unwrap(), ..ClusterSettings::default() };
     let call = post(&Cluster::start(settings, connection), "messages", &Value::Null);
-    let read =
-        async |topic: &str, id: i64| Source::new(&call, topic).reader().schema(SchemaId::Number(id)).await.map(drop);
+    let read = async |topic: &str, id: i64| {
+        let lookup = Lookup { side: ottla_search::Side::Value, id: SchemaId::Number(id) };
+        Source::new(&call, topic).reader().schema(lookup).await.map(drop)
+    };
 
     for (id, (subjects, is_readable)) in (0..).zip(SCHEMAS) {
         let expected = is_readable.then_some(()).ok_or_else(|| "you may read none of its subjects".to_owned());
