@@ -12,6 +12,7 @@ use ottla_wire::exchange::Asked;
 use tokio::time::Instant;
 
 use crate::admin::Settings;
+use crate::consumer::tail::Stalls;
 use crate::error::ClientError;
 use crate::socket::{Bounds, Socket};
 
@@ -28,12 +29,13 @@ pub struct Connection {
     muted_until: Option<Instant>,
     /// The size of the last response to [`Connection::call_if`], which predicts the next.
     pub(crate) expected_bytes: usize,
+    pub(crate) stalls: Stalls,
 }
 
 impl Connection {
     /// Creates the connection without opening it.
     pub fn new(addresses: Vec<String>, settings: Settings) -> Connection {
-        Connection { addresses, settings, socket: None, muted_until: None, expected_bytes: 0 }
+        Connection { addresses, settings, socket: None, muted_until: None, expected_bytes: 0, stalls: Stalls::new() }
     }
 
     /// Returns the addresses to try, in order.
@@ -63,6 +65,16 @@ impl Connection {
     pub(crate) fn on_throttle(&mut self, throttle_time_ms: i32) {
         let millis = u64::try_from(throttle_time_ms).ok().filter(|millis| 0 < *millis);
         self.muted_until = millis.map(|millis| Instant::now() + Duration::from_millis(millis));
+    }
+
+    /// Returns whether the last response had a throttle time.
+    pub(crate) fn is_muted(&self) -> bool {
+        self.muted_until.is_some()
+    }
+
+    /// Returns whether the socket is open, and its broker serves a request in this version or a newer one.
+    pub(crate) fn is_serving<'a, Request: Message<'a>>(&self, version: i16) -> bool {
+        self.socket.as_ref().is_some_and(|socket| socket.serves::<Request>(version))
     }
 
     /// Waits until the throttle time is over, but at most `wait_max`. A request that is sent earlier may time out unread.

@@ -13,6 +13,7 @@ mod legacy;
 pub(crate) mod memory;
 pub(crate) mod offsets;
 mod reader;
+pub(crate) mod tail;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -23,7 +23,8 @@ use crate::backoff::Backoff;
 use crate::connection::Connection;
 pub use crate::consumer::batches::{Fetched, Visible};
 pub use crate::consumer::fetch::{Found, Position};
-use crate::consumer::{Edge, Isolation, OffsetQuery, fetch, offsets};
+pub use crate::consumer::tail::find_empty_tail;
+use crate::consumer::{Edge, Isolation, OffsetQuery, fetch, offsets, tail};
 use crate::error::ClientError;
 use crate::leaders::Leaders;
 use crate::metadata::Missing;
@@ -298,7 +299,8 @@ impl Link {
             }
             None => absent(throttle_time_ms),
         });
-        Ok(Some(results.collect()))
+        let results = results.collect();
+        Ok(Some(self.with_tails(wanted, results).await))
     }
 
     /// Returns the size of the broker's response to the last fetch, whether it was admitted or not.
@@ -323,7 +325,24 @@ impl Link {
         drop(response);
         drop(answer);
         self.connection.on_throttle(throttle_time_ms);
-        Ok(Some(results.into_iter().map(|result| result.unwrap_or_else(|| absent(throttle_time_ms))).collect()))
+        let results = results.into_iter().map(|result| result.unwrap_or_else(|| absent(throttle_time_ms))).collect();
+        Ok(Some(self.with_tails(wanted, results).await))
+    }
+
+    /// Adds an empty batch for each partition that compaction has left without its last one.
+    async fn with_tails(
+        &mut self,
+        wanted: &[(Route, Position)],
+        mut results: Vec<Result<Found, ClientError>>,
+    ) -> Vec<Result<Found, ClientError>> {
+        let mut fetched = Vec::new();
+        for ((route, position), result) in wanted.iter().zip(&mut results) {
+            if let Ok(Found::Batches(batches)) = result {
+                fetched.push((&route.partition, position.offset, batches));
+            }
+        }
+        tail::fill(&mut self.connection, fetched).await;
+        results
     }
 
     /// Produces batches with acks=all, and returns the first offset of each. A request carries one batch per partition,

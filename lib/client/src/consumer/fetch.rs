@@ -9,16 +9,16 @@ use ottla_wire::{FetchResponse, Records};
 
 use super::batches::Fetched;
 use super::memory::Memory;
-use super::{ConsumerSettings, by_topic};
+use super::{ConsumerSettings, by_topic, tail};
 use crate::admin::members::PartitionName;
 use crate::admin::{check, millis};
 use crate::connection::Connection;
 use crate::error::ClientError;
 
 /// The maximum bytes per partition, so that one response has room for several: Kafka's `max.partition.fetch.bytes`.
-const PARTITION_BYTES_MAX: i32 = 1024 * 1024;
+pub(super) const PARTITION_BYTES_MAX: i32 = 1024 * 1024;
 /// The last version that names topics; later ones have ids. Every broker serves it.
-const VERSION_WITH_NAMES: i16 = 12;
+pub(super) const VERSION_WITH_NAMES: i16 = 12;
 
 /// Where to continue in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,7 +82,14 @@ pub(super) async fn call(
         (response.throttle_time_ms, answers(&response, positions.keys()))
     };
     connection.on_throttle(throttle_time_ms);
-    answers
+    let mut answers = answers?;
+    let results = answers.iter_mut().filter_map(|(name, answer)| match answer {
+        Ok(Answer::Found(Found::Batches(fetched))) => Some((name, positions.get(name)?.0.offset, fetched)),
+        _ => None,
+    });
+    let results = results.collect();
+    tail::fill(connection, results).await;
+    Ok(answers)
 }
 
 fn answers<'a>(

@@ -16,4 +16,5 @@ mod scripted;
 mod security;
 mod sessions;
 mod shutdown;
+mod tails;
 mod transactions;

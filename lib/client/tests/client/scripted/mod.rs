@@ -28,19 +28,31 @@ impl Asked {
 
 /// Starts a broker and returns its port. It never answers a request for which the script has no answer.
 pub(crate) async fn broker(script: impl Fn(&Asked) -> Option<Vec<u8>> + Clone + Send + 'static) -> u16 {
+    broker_up_to(i16::MAX, script).await
+}
+
+/// Like [`broker`], with a newest version for all requests. Each connection has its own clone of the script.
+pub(crate) async fn broker_up_to(
+    max_version: i16,
+    script: impl Fn(&Asked) -> Option<Vec<u8>> + Clone + Send + 'static,
+) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
         loop {
             let (stream, _) = listener.accept().await.unwrap();
-            tokio::spawn(serve(stream, script.clone()));
+            tokio::spawn(serve(stream, max_version, script.clone()));
         }
     });
     port
 }
 
 /// Ends with an error when the client closes the connection.
-async fn serve(mut stream: TcpStream, script: impl Fn(&Asked) -> Option<Vec<u8>> + Send) -> std::io::Result<()> {
+async fn serve(
+    mut stream: TcpStream,
+    max_version: i16,
+    script: impl Fn(&Asked) -> Option<Vec<u8>> + Send,
+) -> std::io::Result<()> {
     loop {
         let length = stream.read_u32().await?;
         let mut frame = vec![0; length as usize];
@@ -51,11 +63,8 @@ async fn serve(mut stream: TcpStream, script: impl Fn(&Asked) -> Option<Vec<u8>>
         let asked = Asked { api, version, correlation_id, body: reader.rest().to_vec() };
         let answer = match api {
             ApiKey::ApiVersions => {
-                let served = ApiKey::ALL.iter().map(|api| ApiVersion {
-                    api_key: api.key(),
-                    min_version: 0,
-                    max_version: i16::MAX,
-                });
+                let served =
+                    ApiKey::ALL.iter().map(|api| ApiVersion { api_key: api.key(), min_version: 0, max_version });
                 asked.answer(&ApiVersionsResponse { api_keys: served.collect(), ..Default::default() })
             }
             _ => script(&asked),
