@@ -79,7 +79,7 @@ pub enum ClientError {
         error: WireError,
     },
     /// The broker is too old or too new: the two sides have no version of this request in common.
-    #[error("{address} supports {request} in versions {theirs:?}, but this client supports {ours:?}")]
+    #[error("{address} {}", describe_versions(request, *theirs, *ours))]
     NoCommonVersion {
         /// The broker's address.
         address: String,
@@ -224,5 +224,30 @@ impl ClientError {
     /// Returns whether the broker reported an unknown topic.
     pub fn is_unknown_topic(&self) -> bool {
         matches!(self.code(), Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId))
+    }
+}
+
+fn describe_versions(request: &str, theirs: Option<(i16, i16)>, ours: (i16, i16)) -> String {
+    let range = |(min, max)| if min == max { format!("version {min}") } else { format!("versions {min} to {max}") };
+    match theirs {
+        Some(theirs) => format!("supports {} of {request}, but this client supports {}", range(theirs), range(ours)),
+        None => format!("does not support {request}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn versions_are_described_in_words() {
+        for (theirs, expected) in [
+            (None, "old:9092 does not support Fetch"),
+            (Some((0, 3)), "old:9092 supports versions 0 to 3 of Fetch, but this client supports version 4"),
+        ] {
+            let error =
+                ClientError::NoCommonVersion { address: "old:9092".to_owned(), request: "Fetch", theirs, ours: (4, 4) };
+            assert_eq!(error.to_string(), expected);
+        }
     }
 }

@@ -1,30 +1,26 @@
 //! One connection to a broker, in plaintext or over TLS, with an optional SASL login. Each exchange has a timeout and a
 //! limit on the response size.
 
+mod login;
+
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use ottla_sasl::{Next, PendingLogin};
-use ottla_vocabulary::{Login, SaslMechanism};
 use ottla_wire::Message;
 use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, timeout_at};
 
 use crate::admin::Settings;
+use crate::backoff::Backoff;
 use crate::dial::dial;
 use crate::error::{ClientError, OtherProtocol};
-use crate::tokens::{AccessToken, TokenSource};
 use crate::traffic::Counted;
 use ottla_wire::exchange::{Asked, Exchange, ReadError};
 
 /// The buffer capacity that an idle connection keeps, so that typical responses need no allocation.
 const IDLE_BYTES_MAX: usize = 64 * 1024;
-
-/// Apache Kafka refuses to renew a login more often than this. It does renew a session that has ended.
-const RENEWAL_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 /// TCP keepalive settings. They detect a broker whose machine has vanished during a request that may block for minutes.
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
@@ -51,12 +47,9 @@ pub struct Socket {
     stream: Box<dyn Stream>,
     address: String,
     exchange: Exchange,
-    timeout: Duration,
-    answer_bytes_max: usize,
+    /// Boxed, because the futures of requests hold a socket.
+    settings: Box<Settings>,
     answer: Vec<u8>,
-    login: Option<Login>,
-    is_token_login: bool,
-    tokens: Option<Arc<dyn TokenSource>>,
     /// When the login has to be renewed.
     renew_at: Option<Instant>,
     /// When the login was last renewed.
@@ -73,28 +66,31 @@ impl Socket {
     /// # Errors
     /// If the connection fails or times out, the peer is not a broker, or the login fails.
     pub async fn connect(address: &str, settings: &Settings) -> Result<Socket, ClientError> {
+        let (began, mut backoff) = (Instant::now(), Backoff::new());
+        loop {
+            match Socket::connect_once(address, settings).await {
+                Err(error) if login::is_throttled(&error) && began.elapsed() < settings.timeout => {}
+                connected => return connected,
+            }
+            backoff.wait().await;
+        }
+    }
+
+    async fn connect_once(address: &str, settings: &Settings) -> Result<Socket, ClientError> {
         let timeout = settings.timeout;
         let unreachable = |error| ClientError::Unreachable { address: address.to_owned(), error };
         let connecting = tokio::time::timeout(timeout, open(address, settings));
         let (stream, certificates) = connecting.await.map_err(|late| unreachable(late.into()))?.map_err(unreachable)?;
-        let exchange = Exchange::new(&settings.client_id);
-        let answer_bytes_max = settings.answer_bytes_max;
-        let (address, login) = (address.to_owned(), settings.login.clone());
-        let (answer, renew_at, counted) = (Vec::new(), None, Counted::open(&settings.traffic));
         let mut socket = Socket {
             stream,
-            address,
-            exchange,
-            timeout,
-            answer_bytes_max,
-            answer,
-            login,
-            is_token_login: settings.is_token_login,
-            tokens: settings.tokens.clone(),
-            renew_at,
+            address: address.to_owned(),
+            exchange: Exchange::new(&settings.client_id),
+            settings: Box::new(settings.clone()),
+            answer: Vec::new(),
+            renew_at: None,
             renewed_at: None,
             certificates,
-            counted,
+            counted: Counted::open(&settings.traffic),
         };
         let request = "ApiVersionsRequest";
         let (frame, asked) = socket.exchange.introduce().map_err(|error| socket.too_old(request, error))?;
@@ -103,55 +99,6 @@ impl Socket {
         introduced.map_err(|error| socket.garbled(request, error))?;
         socket.log_in().await?;
         Ok(socket)
-    }
-
-    /// Logs in, or renews the login, if the settings have one.
-    async fn log_in(&mut self) -> Result<(), ClientError> {
-        let source = match (self.login.clone(), self.tokens.clone()) {
-            (Some(login), _) => return self.authenticate(&login, Vec::new()).await,
-            (None, Some(source)) => source,
-            (None, None) => return Ok(()),
-        };
-        if let Some((login, is_token_login)) = source.password() {
-            self.is_token_login = is_token_login;
-            return self.authenticate(&login, Vec::new()).await;
-        }
-        let late = |_| Err(format!("none arrived within {} ms", self.timeout.as_millis()));
-        let fetched = tokio::time::timeout(self.timeout, source.token()).await.unwrap_or_else(late);
-        let AccessToken { token, extensions } = fetched.map_err(ClientError::NoToken)?;
-        let user = "the token's owner".to_owned();
-        let login = Login { mechanism: SaslMechanism::OAuthBearer, user, password: token };
-        let result = self.authenticate(&login, extensions).await;
-        if let Err(ClientError::Login { .. }) = result {
-            source.on_refused(&login.password);
-        }
-        result
-    }
-
-    async fn authenticate(&mut self, login: &Login, extensions: Vec<(String, String)>) -> Result<(), ClientError> {
-        let address = self.address.clone();
-        let refused = |error| {
-            let (address, user, mechanism) = (address.clone(), login.user.clone(), login.mechanism);
-            ClientError::Login { address, user, mechanism, error }
-        };
-        let mut random = [0; 17];
-        let drawn = rustix::rand::getrandom(&mut random, rustix::rand::GetRandomFlags::empty());
-        drawn.map_err(|error| ClientError::Unreachable { address: address.clone(), error: error.into() })?;
-        let (mut frame, pending) = PendingLogin::begin(login, &mut self.exchange, random).map_err(refused)?;
-        let mut pending = pending.with_extensions(extensions);
-        if self.is_token_login {
-            pending = pending.with_token();
-        }
-        loop {
-            self.round("SaslAuthenticateRequest", &frame, self.timeout).await?;
-            match pending.next(&mut self.exchange, &self.answer).map_err(refused)? {
-                Next::Send(next, rest) => (frame, pending) = (next, rest),
-                Next::Done { renew_after } => {
-                    self.renew_at = renew_after.map(|after| Instant::now() + after);
-                    return Ok(());
-                }
-            }
-        }
     }
 
     /// Returns whether the broker has closed this idle connection, as it does after `connections.max.idle.ms`.
@@ -166,6 +113,7 @@ impl Socket {
 
     /// Changes the client id of later requests.
     pub(crate) fn set_client_id(&mut self, client_id: &str) {
+        client_id.clone_into(&mut self.settings.client_id);
         self.exchange.set_client_id(client_id);
     }
 
@@ -184,7 +132,7 @@ impl Socket {
     /// # Errors
     /// If there is no common version, the request times out, or the response belongs to another request.
     pub async fn call<'a, Request: Message<'a>>(&mut self, request: &Request) -> Result<Asked, ClientError> {
-        self.call_within(Bounds { version_max: i16::MAX, timeout: self.timeout }, request).await
+        self.call_within(Bounds { version_max: i16::MAX, timeout: self.settings.timeout }, request).await
     }
 
     /// Like [`Socket::call`], within these bounds.
@@ -274,17 +222,6 @@ impl Socket {
         }
     }
 
-    async fn renew_login(&mut self) -> Result<(), ClientError> {
-        if self.renew_at.is_some_and(|renew_at| renew_at <= Instant::now()) {
-            if let Some(renewed_at) = self.renewed_at {
-                tokio::time::sleep_until(renewed_at + RENEWAL_INTERVAL_MIN).await;
-            }
-            self.log_in().await?;
-            self.renewed_at = Some(Instant::now());
-        }
-        Ok(())
-    }
-
     fn frame<'a, Request: Message<'a>>(
         &mut self,
         bounds: Bounds,
@@ -347,7 +284,7 @@ impl Socket {
     /// Reads a response, and returns whether it was kept.
     async fn read_if(&mut self, admit: impl FnOnce(usize) -> bool) -> std::io::Result<bool> {
         let length = self.stream.read_u32().await? as usize;
-        let most = self.answer_bytes_max;
+        let most = self.settings.answer_bytes_max;
         if most < length {
             if let Some(other) = OtherProtocol::recognize((length as u32).to_be_bytes()) {
                 return Err(std::io::Error::new(std::io::ErrorKind::InvalidData, other));

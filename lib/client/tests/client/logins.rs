@@ -1,9 +1,18 @@
 //! Our client logs in to a broker of ours, or with `OTTLA_TEST_AGAINST=apache-kafka` to Apache Kafka, and stays logged in.
 
+use std::cell::Cell;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use ottla_client::socket::Socket;
 use ottla_client::{Admin, ClientError, Login, SaslMechanism, ScramMechanism, Secret, Settings};
 use ottla_test_clients::Broker;
+use ottla_wire::{
+    ApiKey, ErrorCode, MetadataRequest, MetadataResponse, SaslAuthenticateResponse, SaslHandshakeResponse,
+};
+
+use crate::scripted::broker;
 
 /// Sessions of three seconds, so that a client has to renew its login within the test.
 const PROPERTIES: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
@@ -50,4 +59,45 @@ async fn a_client_logs_in_and_renews_its_login() {
 
     let mut anonymous = Admin::connect(&bootstrap, Settings::default()).await.unwrap();
     assert!(anonymous.cluster().await.is_err(), "only the versions are told to everybody");
+}
+
+/// Starts a broker that never renews a login. Each new connection gets the next refusal, where an empty one accepts it.
+async fn refusing(refusals: &'static [&'static str]) -> String {
+    let (connections, is_logged_in) = (Arc::new(AtomicUsize::new(0)), Cell::new(false));
+    let port = broker(move |asked| match asked.api {
+        ApiKey::SaslHandshake => asked.answer(&SaslHandshakeResponse::default()),
+        ApiKey::SaslAuthenticate => {
+            let refusal = match is_logged_in.replace(true) {
+                true => "Cannot change principals during re-authentication",
+                false => refusals[connections.fetch_add(1, Ordering::Relaxed).min(refusals.len() - 1)],
+            };
+            let code = if refusal.is_empty() { ErrorCode::None } else { ErrorCode::SaslAuthenticationFailed };
+            asked.answer(&SaslAuthenticateResponse {
+                error_code: code.code(),
+                error_message: Some(refusal.into()),
+                session_lifetime_ms: 1,
+                ..Default::default()
+            })
+        }
+        _ => asked.answer(&MetadataResponse::default()),
+    });
+    format!("127.0.0.1:{}", port.await)
+}
+
+#[tokio::test]
+async fn only_the_login_of_a_new_connection_decides_whether_credentials_are_wrong() {
+    const BUSY: &str = "[4c1f]: Too many connects";
+    let call = async |refusals, seconds| {
+        let settings = Settings { timeout: Duration::from_secs(seconds), ..settings(SaslMechanism::Plain, "secret") };
+        let mut socket = Socket::connect(&refusing(refusals).await, &settings).await?;
+        // The session has ended after this time at the latest.
+        tokio::time::sleep(Duration::from_millis(2)).await;
+        socket.call(&MetadataRequest::default()).await.map(drop)
+    };
+    call(&[""], 600).await.unwrap();
+    call(&[BUSY, BUSY, "", BUSY, ""], 600).await.unwrap();
+    let error = call(&["", "Access denied"], 600).await.unwrap_err();
+    assert!(matches!(error, ClientError::Login { .. }) && error.to_string().contains("Access denied"), "{error}");
+    let error = call(&[BUSY], 1).await.unwrap_err();
+    assert!(error.is_retriable(), "{error}");
 }
