@@ -4,15 +4,19 @@
 //! the source could use later, and in both a serializer finds a known schema. So a round may end at any point.
 
 mod catalogue;
+mod pace;
 mod registry;
+mod watch;
 
 use std::time::Duration;
 
 use ottla_client::ClientError;
 use ottla_mirroring::client::Role;
+use tokio::time::Instant;
 
 pub use self::catalogue::{Catalogue, Differences};
 pub use self::registry::Registry;
+use self::watch::Watch;
 use crate::endpoint::LazyAdmin;
 use crate::report::Failure;
 use crate::{Config, Context, Report, SettingError};
@@ -23,8 +27,8 @@ const SCHEMAS: &str = "schemas";
 const PENDING: &str = "the schemas have not been copied yet";
 /// The pause between rounds. A new schema is unknown to the target for about this long.
 const PAUSE: Duration = Duration::from_secs(5);
-/// The number of rounds after which all is read again. A permanently deleted version can return with another schema.
-const ROUNDS_MAX: usize = 60;
+/// The time after which the target is compared again, although the source has not changed.
+const COMPARISON_AGE_MAX: Duration = Duration::from_secs(300);
 
 /// Copies schemas until the future is dropped. Returns at once if the connector names no registries.
 pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
@@ -39,25 +43,25 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
     }
     context.report.note(SCHEMAS, vec![PENDING.to_owned()]);
     let mut cluster = LazyAdmin::new(context.endpoint(Role::SourceAdmin)?);
+    let (source, target) = (source.with_rate(context.settings.registry_rate), target.unpaced());
+    let (mut watch, mut copied) = (Watch::new(), None);
     loop {
-        let mut known = Catalogue::default();
-        let mut is_copied = false;
-        for _ in 0..ROUNDS_MAX {
-            let copied = match Box::pin(find_unlisted(context, &mut cluster, &known)).await {
-                Ok(unlisted) => Box::pin(copy(&source, &target, &unlisted, &mut known, is_copied)).await,
-                Err(error) => Err(Failure::of("list the topics whose subjects may be aliases", &error)),
-            };
-            is_copied = context.report.outcome(SCHEMAS, copied).is_some();
-            if is_copied {
-                let note = format!(
-                    "the new registry has all {} schema versions, and is read-only until `ottla migrate release \
-                     --finish`; register new schemas in the old registry",
-                    known.versions()
-                );
-                context.report.note(SCHEMAS, vec![note]);
+        let result = match Box::pin(find_unlisted(context, &mut cluster)).await {
+            Ok(unlisted) => Box::pin(copy(&source, &target, &unlisted, &mut watch, &mut copied)).await,
+            Err(error) => Err(Failure::of("list the topics whose subjects may be aliases", &error)),
+        };
+        if context.report.outcome(SCHEMAS, result).is_some() {
+            if !watch.is_complete {
+                continue;
             }
-            tokio::time::sleep(PAUSE).await;
+            let note = format!(
+                "the new registry has all {} schema versions, and is read-only until `ottla migrate release --finish`; \
+                 register new schemas in the old registry",
+                watch.known.versions()
+            );
+            context.report.note(SCHEMAS, vec![note]);
         }
+        tokio::time::sleep(PAUSE).await;
     }
 }
 
@@ -78,35 +82,30 @@ fn configured(config: &Config, side: &str) -> Result<Option<Registry>, SettingEr
     registry.transpose().map_err(|why| SettingError::new(key("url"), why))
 }
 
-/// Returns the subjects that may have only a configuration. Only a complete reading asks for those of all topics.
-async fn find_unlisted(
-    context: &Context,
-    source: &mut LazyAdmin,
-    known: &Catalogue,
-) -> Result<Vec<String>, ClientError> {
-    if *known != Catalogue::default() {
-        return Ok(known.configured());
-    }
+/// Returns the subjects that may have only a configuration.
+async fn find_unlisted(context: &Context, source: &mut LazyAdmin) -> Result<Vec<String>, ClientError> {
     let topics = source.get().await?.topics().await?;
     Ok(subjects_of(
         topics.iter().map(|topic| &topic.name).filter(|name| context.settings.mirrored_name(name).is_some()),
     ))
 }
 
-/// Runs one round. `known` is the last reading of the source, and `is_copied` whether the target had all of it.
+/// Runs one round. `copied` is the catalogue that the target had at some time, unless that is in doubt.
 async fn copy(
     source: &Registry,
     target: &Registry,
     unlisted: &[String],
-    known: &mut Catalogue,
-    is_copied: bool,
+    watch: &mut Watch,
+    copied: &mut Option<(Catalogue, Instant)>,
 ) -> Result<(), Failure> {
+    let earlier = copied.take();
     target.set_mode("READONLY").await.map_err(Failure::transient)?;
-    let current = source.read_after(known, unlisted).await.map_err(Failure::transient)?;
-    if is_copied && current == *known {
+    watch.round(source, unlisted).await.map_err(Failure::transient)?;
+    let known = &watch.known;
+    *copied = earlier.filter(|(catalogue, since)| catalogue == known && since.elapsed() < COMPARISON_AGE_MAX);
+    if copied.is_some() {
         return Ok(());
     }
-    *known = current;
     let plan = known.plan(&target.read(&known.subjects()).await.map_err(Failure::transient)?);
     let mut refusal = None;
     if !plan.steps.is_empty() {
@@ -121,5 +120,7 @@ async fn copy(
         target.set_mode("READONLY").await.map_err(Failure::transient)?;
     }
     let conflict = plan.conflicts.into_iter().next().map(Failure::lasting);
-    conflict.or(refusal.map(Failure::transient)).map_or(Ok(()), Err)
+    conflict.or(refusal.map(Failure::transient)).map_or(Ok(()), Err)?;
+    *copied = Some((known.clone(), Instant::now()));
+    Ok(())
 }

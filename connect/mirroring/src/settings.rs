@@ -111,6 +111,8 @@ pub struct Settings {
     pub may_fence: bool,
     /// See [`KAFKA_USERS`].
     pub has_kafka_users: bool,
+    /// The most requests per second that a migration sends to the source's registry.
+    pub registry_rate: u32,
     /// See [`CUT_OVER`].
     pub cut_over: Option<Patterns>,
     /// See [`SKIP_FOREIGN`].
@@ -329,6 +331,7 @@ fn read(config: &Config) -> (Settings, Vec<SettingError>) {
         migrates: reader.boolean(MIGRATION),
         may_fence: reader.boolean(FENCE),
         has_kafka_users: reader.boolean(KAFKA_USERS),
+        registry_rate: reader.number(migration::REGISTRY_RATE, 1),
         cut_over: (!reader.text(CUT_OVER).is_empty()).then(|| reader.patterns(CUT_OVER)),
         skip_foreign: (!reader.text(SKIP_FOREIGN).is_empty()).then(|| reader.patterns(SKIP_FOREIGN)),
         copy_late: (!reader.text(COPY_LATE).is_empty()).then(|| reader.patterns(COPY_LATE)),

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 pub(super) const LEVEL: &str = "compatibilityLevel";
 
 /// The schemas and configurations of a registry.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Catalogue {
     pub(super) versions: BTreeMap<Name, Version>,
     /// The subjects and contexts that were read, each with its configuration. The name of the default context is empty.
@@ -30,7 +30,7 @@ pub struct Differences {
 /// A subject and a version number.
 pub(super) type Name = (String, i32);
 
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Version {
     pub(super) schema: Arc<Schema>,
     pub(super) is_deleted: bool,
@@ -82,9 +82,33 @@ impl Catalogue {
         self.configs.keys().filter(|scope| is_subject(scope)).cloned().collect()
     }
 
+    /// Returns the versions of a subject in ascending order.
+    pub(super) fn of_subject(&self, subject: &str) -> impl Iterator<Item = (&Name, &Version)> + use<'_> {
+        self.versions.range((subject.to_owned(), i32::MIN)..=(subject.to_owned(), i32::MAX))
+    }
+
     /// Returns the subjects that have a configuration.
     pub(super) fn configured(&self) -> Vec<String> {
         self.configs.keys().filter(|scope| is_subject(scope) && self.config(scope).is_some()).cloned().collect()
+    }
+
+    /// Returns the versions and configurations with a rule that encrypts. Their keys are in Confluent's key registry, which
+    /// Ottla lacks. Deleted versions and disabled rules count too, because older records may have used them.
+    pub fn encrypting(&self) -> Vec<String> {
+        let encrypts = |set: &RuleSet| {
+            let mut rules = set.domain_rules.iter().chain(&set.encoding_rules).chain(&set.migration_rules);
+            rules.any(|rule| ["ENCRYPT", "ENCRYPT_PAYLOAD"].iter().any(|name| rule.executor.eq_ignore_ascii_case(name)))
+        };
+        let versions = self.versions.iter().filter(|(_, one)| one.schema.rule_set.as_ref().is_some_and(encrypts));
+        let scopes = self.configs.keys().filter(|scope| {
+            let sets = ["defaultRuleSet", "overrideRuleSet"].into_iter().filter_map(|key| self.config(scope)?.get(key));
+            sets.filter_map(|set| RuleSet::deserialize(set).ok()).any(|set| encrypts(&set))
+        });
+        let configs = scopes.map(|scope| match scope.as_str() {
+            "" => "the default configuration".to_owned(),
+            scope => format!("the configuration of {scope:?}"),
+        });
+        versions.map(|(name, _)| describe(name)).chain(configs).collect()
     }
 
     /// Compares this source with a target, which may have subjects of its own.

@@ -1,6 +1,6 @@
 //! A client of a schema registry. It reads subject by subject, because not every registry can list all its schemas.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,10 +17,12 @@ use ottla_config::broker::tls::Store;
 use ottla_http_client::{Client, Proxies};
 use ottla_keystores::services::for_service;
 use ottla_schema_log::{Config, subject};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::catalogue::{Catalogue, LEVEL, Name, Schema, Step, Version};
+use super::pace::Pace;
 use crate::endpoint::escape;
 
 /// The time for one request, which may have to wait for an election.
@@ -29,8 +31,12 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const IDLE_MAX: Duration = Duration::from_secs(15);
 /// The largest response. The names of 100,000 subjects fit.
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
-/// The subjects that are read at once. Applications share the source's rate limit.
-const READS_MAX: usize = 4;
+/// The subjects that are read at once, so that a distant registry's latency does not limit the rate.
+pub(super) const READS_MAX: usize = 4;
+/// The default of requests per second, as in a connector. Confluent Cloud allows 75 for all clients together.
+const RATE: u32 = 20;
+/// The schemas in one page of a list. They fit into a response unless they average over 80 KiB.
+const PAGE_SCHEMAS_MAX: usize = 200;
 /// The seconds for which a throttled request is repeated. Without that, a large registry could never be read to its end.
 const THROTTLED_SECONDS_MAX: usize = 60;
 
@@ -40,6 +46,7 @@ pub struct Registry {
     pub(super) url: String,
     authorization: Option<Secret>,
     client: Client<Full<Bytes>>,
+    pace: Pace,
 }
 
 impl Registry {
@@ -65,7 +72,18 @@ impl Registry {
             url: url.to_owned(),
             authorization: user_info.map(|login| Secret::new(format!("Basic {}", STANDARD.encode(login)))),
             client: Client::new(tls, Proxies::from_env(), TIMEOUT, IDLE_MAX),
+            pace: Pace::new(RATE),
         })
+    }
+
+    /// Replaces the limit of 20 requests per second.
+    pub fn with_rate(self, rate: u32) -> Registry {
+        Registry { pace: Pace::new(rate), ..self }
+    }
+
+    /// Removes the limit, for Ottla's own registry. Requests still slow down when they are throttled.
+    pub fn unpaced(self) -> Registry {
+        self.with_rate(u32::MAX)
     }
 
     /// Reads the subjects of all contexts, with their configurations. It changes nothing.
@@ -75,7 +93,12 @@ impl Registry {
     /// # Errors
     /// If a request fails.
     pub async fn read(&self, unlisted: &[String]) -> Result<Catalogue, String> {
-        self.read_after(&Catalogue::default(), unlisted).await
+        let (mut all, subjects) = (Catalogue::default(), self.subjects().await?);
+        self.read_contexts(&mut all, &subjects).await?;
+        self.read_versions(&mut all, &subjects, false).await?;
+        let names = BTreeSet::from_iter(subjects.iter().chain(unlisted).cloned());
+        self.read_configs(&mut all, &Vec::from_iter(names)).await?;
+        Ok(all)
     }
 
     /// Lets the target of a migration accept new schemas.
@@ -94,27 +117,66 @@ impl Registry {
         Ok(())
     }
 
-    /// Reads the registry. It takes known schemas, and the unlisted subjects that it is not given, from an earlier reading.
-    pub(super) async fn read_after(&self, known: &Catalogue, unlisted: &[String]) -> Result<Catalogue, String> {
-        let subjects = self.subjects().await?;
-        let mut all = Catalogue { configs: known.configs.clone(), ..Catalogue::default() };
+    /// Reads the versions of these subjects into a catalogue. If it `trusts` the catalogue, known schemas are not read again.
+    pub(super) async fn read_versions(
+        &self,
+        all: &mut Catalogue,
+        names: &[String],
+        trusts: bool,
+    ) -> Result<(), String> {
+        for names in names.chunks(READS_MAX) {
+            let known = trusts.then_some(&*all);
+            let read = try_join_all(Vec::from_iter(names.iter().map(|name| self.versions(name, known)))).await?;
+            let old = Vec::from_iter(names.iter().flat_map(|name| all.of_subject(name)).map(|(name, _)| name.clone()));
+            old.iter().for_each(|name| drop(all.versions.remove(name)));
+            all.versions.extend(read.into_iter().flatten());
+        }
+        Ok(())
+    }
+
+    /// Reads the configurations of these subjects into a catalogue.
+    pub(super) async fn read_configs(&self, all: &mut Catalogue, names: &[String]) -> Result<(), String> {
+        for names in names.chunks(READS_MAX) {
+            let paths = Vec::from_iter(names.iter().map(|name| scoped("config", name)));
+            let configs = try_join_all(Vec::from_iter(paths.iter().map(|path| self.config(path)))).await?;
+            all.configs.extend(names.iter().cloned().zip(configs));
+        }
+        Ok(())
+    }
+
+    /// Reads the configurations of the default context and of these subjects' contexts into a catalogue.
+    pub(super) async fn read_contexts(&self, all: &mut Catalogue, subjects: &[String]) -> Result<(), String> {
         let mut contexts = BTreeSet::from([String::new()]);
         contexts.extend(subjects.iter().map(|name| subject::qualify(subject::context(name), "")));
         for context in contexts {
             let config = self.config(&format!("{}?defaultToGlobal=true", scoped("config", &context))).await?;
             all.configs.insert(context, config);
         }
-        for names in subjects.chunks(READS_MAX) {
-            let reads: Vec<_> = names.iter().map(|name| self.versions(name, known)).collect();
-            all.versions.extend(try_join_all(reads).await?.into_iter().flatten());
+        Ok(())
+    }
+
+    /// Returns the number of each subject's latest live version, or `None` if the registry has no usable list of them.
+    pub(super) async fn latest(&self) -> Option<BTreeMap<String, i32>> {
+        #[derive(Deserialize)]
+        struct Listed {
+            subject: String,
+            version: i32,
         }
-        let names: BTreeSet<&String> = subjects.iter().chain(unlisted).collect();
-        for names in Vec::from_iter(names).chunks(READS_MAX) {
-            let paths = Vec::from_iter(names.iter().map(|name| scoped("config", name)));
-            let configs = try_join_all(Vec::from_iter(paths.iter().map(|path| self.config(path)))).await?;
-            all.configs.extend(names.iter().map(|&name| name.clone()).zip(configs));
+        let mut listed = BTreeSet::new();
+        loop {
+            let count = listed.len();
+            let path = format!("/schemas?latestOnly=true&subjectPrefix=:*:&offset={count}&limit={PAGE_SCHEMAS_MAX}");
+            let page: Vec<Listed> = self.get(&path).await.ok()?;
+            listed.extend(page.into_iter().map(|one| (one.subject, one.version)));
+            if listed.len() == count {
+                return Some(BTreeMap::from_iter(listed));
+            }
         }
-        Ok(all)
+    }
+
+    /// Returns the numbers of a subject's live versions.
+    pub(super) async fn live(&self, subject: &str) -> Result<BTreeSet<i32>, String> {
+        Ok(self.find(&format!("/subjects/{}/versions", escape(subject))).await?.unwrap_or_default())
     }
 
     /// Sets the mode that all contexts inherit, and that of each context with a mode of its own.
@@ -151,7 +213,8 @@ impl Registry {
         self.call(method, &path, body).await.map(drop)
     }
 
-    async fn subjects(&self) -> Result<Vec<String>, String> {
+    /// Returns the subjects in ascending order, including soft-deleted ones.
+    pub(super) async fn subjects(&self) -> Result<Vec<String>, String> {
         let mut subjects = BTreeSet::new();
         // Some registries shorten the list without saying so, and others ignore the offset.
         loop {
@@ -164,21 +227,29 @@ impl Registry {
         }
     }
 
-    async fn versions(&self, subject: &str, known: &Catalogue) -> Result<Vec<(Name, Version)>, String> {
+    async fn versions(&self, subject: &str, known: Option<&Catalogue>) -> Result<Vec<(Name, Version)>, String> {
         let path = format!("/subjects/{}/versions", escape(subject));
         // In the other order, a version that is registered in between would seem deleted.
         let numbers: Vec<i32> = self.find(&format!("{path}?deleted=true")).await?.unwrap_or_default();
-        let live: BTreeSet<i32> = self.find(&path).await?.unwrap_or_default();
+        let find_known = |number| known?.versions.get(&(subject.to_owned(), number));
+        // Most subjects have one live version. Reading it shows that it is live, which saves a request.
+        if let [number] = numbers[..]
+            && find_known(number).is_none()
+            && let Some(schema) = self.find::<Schema>(&format!("{path}/{number}")).await?
+        {
+            let version = Version { schema: Arc::new(schema.without_defaults()), is_deleted: false };
+            return Ok(vec![((subject.to_owned(), number), version)]);
+        }
+        let live = self.live(subject).await?;
         let mut versions = Vec::new();
         for number in numbers {
-            let name = (subject.to_owned(), number);
-            let schema = match known.versions.get(&name) {
+            let schema = match find_known(number) {
                 Some(version) => Arc::clone(&version.schema),
                 None => {
                     Arc::new(self.get::<Schema>(&format!("{path}/{number}?deleted=true")).await?.without_defaults())
                 }
             };
-            versions.push((name, Version { schema, is_deleted: !live.contains(&number) }));
+            versions.push(((subject.to_owned(), number), Version { schema, is_deleted: !live.contains(&number) }));
         }
         Ok(versions)
     }
@@ -204,15 +275,14 @@ impl Registry {
     async fn call(&self, method: &str, path: &str, body: Option<Value>) -> Result<Option<Value>, String> {
         let body = Bytes::from(body.map(|body| body.to_string()).unwrap_or_default());
         for _ in 0..THROTTLED_SECONDS_MAX {
+            self.pace.wait().await;
             let sent = tokio::time::timeout(TIMEOUT, Box::pin(self.send(method, path, body.clone()))).await;
+            self.pace.on_response(matches!(sent, Ok(Ok((429, _)))));
             let why = match sent.unwrap_or_else(|_| Err(format!("no response within {TIMEOUT:?}"))) {
                 Ok((200..300, answer)) => return Ok(Some(answer)),
                 // A proxy's 404 has no such code, and must not make a subject seem empty.
                 Ok((404, answer)) if body.is_empty() && Some(40400) < answer["error_code"].as_u64() => return Ok(None),
-                Ok((429, _)) => {
-                    tokio::time::sleep(Duration::from_secs(1)).await;
-                    continue;
-                }
+                Ok((429, _)) => continue,
                 Ok((status @ (401 | 403), _)) => {
                     format!("HTTP status {status}; check user.info and that user's rights")
                 }

@@ -13,6 +13,7 @@ mod migration;
 mod mixed;
 mod moving;
 mod pair;
+mod registries;
 mod sharing;
 
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! The table of connector settings. Names and defaults are those of MirrorMaker 4.3, except that intervals are shorter,
 //! and replication factors fit the cluster.
 
-use super::migration::{FENCE, KAFKA_USERS, MIGRATION, SOURCE_REGISTRY, TARGET_REGISTRY};
+use super::migration::{FENCE, KAFKA_USERS, MIGRATION, REGISTRY_RATE, SOURCE_REGISTRY, TARGET_REGISTRY};
 use super::{
     ACCEPT_MISSED, COPY_LATE, CUT_OVER, FAILBACK, IDENTICAL_OFFSETS, REVOKE_ACLS, SKIP_FOREIGN, START_FROM_GROUP,
 };
@@ -211,6 +211,7 @@ pub const DEFINITIONS: &[Definition] = &[
     define(SOURCE_REGISTRY, SOURCE, "STRING", None, "The URL of the source's schema registry."),
     define("ottla.migration.source.registry.user.info", SOURCE, "PASSWORD", None, "The registry's user:password."),
     define("ottla.migration.source.registry.certificates", SOURCE, "STRING", None, "The registry's CAs, as PEM text."),
+    define(REGISTRY_RATE, SOURCE, "INT", Some("20"), "The most requests per second to the source's registry."),
     define(TARGET_REGISTRY, SOURCE, "STRING", None, "The URL of the target's schema registry."),
     define("ottla.migration.target.registry.user.info", SOURCE, "PASSWORD", None, "The registry's user:password."),
     define("ottla.migration.target.registry.certificates", SOURCE, "STRING", None, "The registry's CAs, as PEM text."),

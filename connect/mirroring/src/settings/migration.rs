@@ -9,6 +9,8 @@ pub const MIGRATION: &str = "ottla.migration";
 pub const FENCE: &str = "ottla.migration.fence";
 /// The setting with which a migration leaves the permissions and quotas of single users to their KafkaUsers.
 pub const KAFKA_USERS: &str = "ottla.migration.kafka.users";
+/// The setting that limits the requests to the source's registry.
+pub(super) const REGISTRY_RATE: &str = "ottla.migration.source.registry.requests.per.second";
 pub(super) const SOURCE_REGISTRY: &str = "ottla.migration.source.registry.url";
 pub(super) const TARGET_REGISTRY: &str = "ottla.migration.target.registry.url";
 
@@ -84,6 +86,7 @@ pub(super) fn validate(kind: Kind, config: &Config, settings: &Settings) -> Vec<
             "does not apply to a migration, which always follows revocations; remove it",
         ),
         (policy.fails_back(), FAILBACK, "does not apply to a migration; to go back, replace this mirror"),
+        (lacks(SOURCE_REGISTRY, REGISTRY_RATE), REGISTRY_RATE, "applies only with the registries' URLs; remove it"),
         (policy.source == policy.target, "source.cluster.alias", "must differ from the target's alias; change it"),
         (
             lacks(SOURCE_REGISTRY, TARGET_REGISTRY),
