@@ -10,6 +10,7 @@ use ottla_client::admin::members::PartitionName;
 use ottla_client::any_broker::AnyBroker;
 use ottla_client::backoff::Backoff;
 use ottla_client::connection::{Answer, Connection};
+use ottla_client::relay::find_empty_tail;
 use ottla_client::socket::Bounds;
 use ottla_client::{Admin, ClientError, Edge, ErrorCode, Isolation, OffsetQuery, Settings};
 use ottla_vocabulary::{NodeId, Offset, ProducerId};
@@ -150,11 +151,18 @@ impl Brokers {
         loop {
             let began = Instant::now();
             let mut connection = self.take_connection(broker).await?;
-            let (throttle, found) = {
+            let (throttle, mut found) = {
                 let answer = connection.call_idempotent(bounds, &request).await?;
                 let response: FetchResponse<'_> = answer.read()?;
                 (Duration::from_millis(response.throttle_time_ms.max(0) as u64), read_partition(&response, broker))
             };
+            if let Ok(Some((Fetched { range, batches, .. }, _))) = &mut found
+                && batches.is_empty()
+                && 0 < bytes_max
+                && throttle.is_zero()
+            {
+                *batches = find_empty_tail(&mut connection, name, offset..range.end).await.unwrap_or_default();
+            }
             self.connections.insert(broker, connection);
             let found = found?;
             let bytes = found.as_ref().map_or(0, |(fetched, _)| fetched.batches.len());

@@ -4,6 +4,7 @@
 //! other traces of a migration.
 
 mod ending;
+mod leftovers;
 mod marks;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +32,8 @@ use crate::values;
 
 /// The pause between two readings of the marks.
 const POLL: Duration = Duration::from_millis(100);
+/// The pause between two readings of the status, and the most time that one may take from the wait.
+const STATUS_POLL: Duration = Duration::from_secs(1);
 const COLUMNS: &str = "kind name result detail";
 
 /// Options of `ottla migrate release`.
@@ -61,7 +64,7 @@ pub(crate) struct Arguments {
     /// The client properties of the old cluster, for --unfence.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["topic", "group", "all", "finish"])]
     from: Option<PathBuf>,
-    /// End the migration: open the new registry for writes, and delete the status. Delete the mirror first.
+    /// End the migration: open the new registry for writes, and delete the mirror's topics. Delete the mirror first.
     #[arg(long, group = "subject", conflicts_with_all = ["topic", "group", "all", "force"])]
     finish: bool,
     /// How long to wait for the mirror.
@@ -109,7 +112,7 @@ async fn request(admin: &mut Admin, mut migration: Migration, arguments: &Argume
     held.retain(|item, mark| mark.is_some() && stages[item] == Stage::Held);
     let requests = plan_requests(&held, &migration.status, arguments.confirm)?;
     marks::write(admin, &requests).await?;
-    await_moves(admin, held.into_keys().collect(), arguments.timeout).await?;
+    Box::pin(await_moves(admin, &mut migration, held.into_keys().collect(), arguments)).await?;
 
     let found = marks::read(admin, &chosen).await?;
     migration.catch_up(admin).await?;
@@ -166,13 +169,30 @@ fn is_share(item: &Item, status: &Status) -> bool {
     matches!(item, Item::Group(id) if status.groups.get(id).is_some_and(|group| group.is_share))
 }
 
-/// Waits until each item has moved or was refused, or until the timeout.
-async fn await_moves(admin: &mut Admin, mut pending: BTreeSet<Item>, timeout: Duration) -> Result<()> {
-    let began = Instant::now();
+/// Waits until each item has moved, was refused or has a failed copy, or until the timeout. Names each failed copy at
+/// once, since groups may wait for it too.
+async fn await_moves(
+    admin: &mut Admin,
+    migration: &mut Migration,
+    mut pending: BTreeSet<Item>,
+    arguments: &Arguments,
+) -> Result<()> {
+    let (began, mut status_read) = (Instant::now(), Instant::now());
     let mut unseen = pending.clone();
+    let mut failed = BTreeSet::new();
     // Even with a short timeout, the earlier mark must not pass for a refusal.
-    while !pending.is_empty() && (began.elapsed() < timeout || !unseen.is_empty()) {
+    while !pending.is_empty() && (began.elapsed() < arguments.timeout || !unseen.is_empty()) {
         tokio::time::sleep(POLL).await;
+        if STATUS_POLL <= status_read.elapsed() {
+            // The last reading, after the wait, reports an error.
+            let _ = tokio::time::timeout(STATUS_POLL, migration.catch_up(admin)).await;
+            status_read = Instant::now();
+        }
+        for (name, topic) in &migration.status.topics {
+            if let Some(failure) = topic.failure.as_ref().filter(|_| failed.insert(name.clone())) {
+                arguments.output.remark(&one_line(&format!("the copy of topic {name} has failed: {failure}")));
+            }
+        }
         if METADATA_DELAY_MAX < began.elapsed() {
             unseen.clear();
         }
@@ -181,10 +201,18 @@ async fn await_moves(admin: &mut Admin, mut pending: BTreeSet<Item>, timeout: Du
             found => found?,
         };
         unseen.retain(|item| found.get(item) == Some(&Some(Hold::Wait)));
-        pending
-            .retain(|item| unseen.contains(item) || matches!(found.get(item), Some(Some(Hold::Fence | Hold::Confirm))));
+        pending.retain(|item| {
+            let is_asked = matches!(found.get(item), Some(Some(Hold::Fence | Hold::Confirm)));
+            unseen.contains(item) || (is_asked && failure(item, &migration.status).is_none())
+        });
     }
     Ok(())
+}
+
+/// Returns why the copy of a topic has stopped.
+fn failure<'a>(item: &Item, status: &'a Status) -> Option<&'a str> {
+    let Item::Topic(name) = item else { return None };
+    status.topics.get(name)?.failure.as_deref()
 }
 
 /// Returns the result for an item, and the reason unless it has moved.
@@ -205,7 +233,8 @@ fn decide_outcome(item: &Item, found: &Marks, stage: Stage, status: &Status) -> 
         Some(None) => ("Moved", None),
         Some(Some(Hold::Wait)) => ("Refused", Some(refusal.unwrap_or(unknown).into())),
         Some(Some(Hold::Fence | Hold::Confirm)) => {
-            ("Waiting", Some(format!("{}; the request stands", delay.unwrap_or(unknown))))
+            let failure = failure(item, status).map(|cause| format!("its copy has failed: {cause}"));
+            ("Waiting", Some(format!("{}; the request stands", failure.as_deref().or(delay).unwrap_or(unknown))))
         }
     }
 }

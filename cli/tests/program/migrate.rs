@@ -241,6 +241,10 @@ fn a_release_needs_a_fence_or_a_confirmation_and_says_why_it_waits() {
         hold(&shell, "topic", "orders");
     });
 
+    // A failed copy ends the wait long before the timeout.
+    publish(&shell, "topic/orders", &json!({"lag": 7, "failure": "a record is too large"}));
+    shell.fails("ottla migrate release --topic orders --confirm --timeout 1h", "failed: a record is too large; the");
+
     hold(&shell, "group", "shop");
     publish(&shell, "group/shop", &json!({}));
     shell.fails("ottla migrate release --group shop", "may not fence");
@@ -308,6 +312,37 @@ fn a_lost_migration_is_forced_and_finished_with_its_denials() {
     shell.run("ottla migrate release --finish");
     shell.await_cells("ottla acls list", "principal", "User:bob");
     await_text(&shell, "ottla migrate release --finish", "no migration to finish");
+}
+
+#[test]
+fn finishing_deletes_only_the_topics_that_nothing_else_uses() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    let workers = ["mm2-offset.m.internal", "statuses", "mm2-config.m.internal"];
+    let own = ["mm2-offset-runs.old.internal", "mm2-offset-syncs.old.internal"];
+    for topic in workers.iter().chain(&own).chain(&["mm2-offset-runs.other.internal"]) {
+        shell.run(&format!("ottla topics create {topic} -p 1"));
+    }
+    let connector = |name: &str, properties: Value| {
+        let value = json!({"properties": properties});
+        shell.run(&format!("ottla produce {} --key connector-{name} --value '{value}'", workers[2]));
+    };
+    let finish = || -> Value {
+        let summary = json!({"atMs": 1, "ownTopics": own, "workers": {"group": "m", "topics": workers}});
+        publish(&shell, "summary", &summary);
+        let finished = serde_json::from_str(&shell.run("ottla migrate release --finish -o json")).unwrap();
+        await_text(&shell, "ottla migrate status 2>&1", "no migration");
+        finished
+    };
+    connector("ours", json!({"ottla.migration": "true", "source.cluster.alias": "old"}));
+    connector("standby", json!({}));
+    shell.run(&format!("echo later | ottla produce {}", own[1]));
+    let finished = finish();
+    assert_eq!(finished["deleted"], json!([own[0], STATUS]));
+    assert_eq!(finished["kept"][own[1]], "another mirror has written to it");
+    assert_eq!(finished["kept"][workers[0]], "its workers also have the connector standby");
+
+    shell.run(&format!("echo connector-standby:GONE | ottla produce {} -K : --null-marker GONE", workers[2]));
+    assert_eq!(finish()["deleted"], json!([workers[0], workers[2], STATUS]));
 }
 
 #[test]

@@ -18,7 +18,7 @@ const GRACE: Duration = Duration::from_secs(30);
 /// The length of a metrics window. Rates and extremes cover the current and the previous window, as in Java.
 const WINDOW: Duration = Duration::from_secs(30);
 /// The most problems, and the most notes, in a migration's summary. It must fit into one record.
-const SUMMARY_LINES_MAX: usize = 100;
+pub(crate) const SUMMARY_LINES_MAX: usize = 100;
 
 /// A handle that a connector or task shares with its worker.
 #[derive(Clone, Debug, Default)]
@@ -198,6 +198,13 @@ impl Report {
         let state = self.state.lock();
         let problems = state.failures.values().filter(|ongoing| ongoing.is_problem);
         problems.take(SUMMARY_LINES_MAX).map(|ongoing| ongoing.text.clone()).collect()
+    }
+
+    /// Returns all current problems by subject.
+    pub(crate) fn problems_by_subject(&self) -> Vec<(String, String)> {
+        let state = self.state.lock();
+        let problems = state.failures.iter().filter(|(_, ongoing)| ongoing.is_problem);
+        problems.map(|(subject, ongoing)| (subject.clone(), ongoing.text.clone())).collect()
     }
 
     /// Replaces a subject's notes in the summary of a migration.

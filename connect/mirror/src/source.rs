@@ -7,6 +7,7 @@
 //! the `screen`. An `audit` follows if compaction has overtaken the task. All tasks share the `memory` for batches.
 
 mod audit;
+mod failures;
 mod gaps;
 mod lanes;
 mod memory;
@@ -116,8 +117,11 @@ pub(crate) async fn run(
     stopped: impl Future<Output = ()>,
 ) -> Result<(), SettingError> {
     let mut mirror = Mirror::new(context, stored, commits)?;
+    let sides = mirror.partitions.iter().flat_map(|partition| [&partition.source, &partition.target]);
+    let topics = sides.map(|side| (side.attempt.clone(), side.name.0.clone())).collect();
     tokio::select! {
         () = mirror.mirror() => {}
+        ended = Box::pin(failures::publish(context, topics)) => return ended.map(drop),
         () = stopped => {}
     }
     if tokio::time::timeout(STOP_MAX, mirror.finish()).await.is_err() {

@@ -11,6 +11,7 @@ pub type PartitionName = (String, i32);
 const PARTITIONS: &str = "task.assigned.partitions";
 /// The key that lists a checkpoint task's groups.
 const GROUPS: &str = "task.assigned.groups";
+const TASK_INDEX: &str = "task.index";
 
 /// A connector class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,6 +90,11 @@ pub fn assigned_partitions(task: &Config) -> Result<Vec<PartitionName>, SettingE
     entries.map(|entry| parse(entry).ok_or_else(|| invalid(entry))).collect()
 }
 
+/// Returns the place of a task among those of its connector.
+pub fn task_index(task: &Config) -> usize {
+    task.get(TASK_INDEX).and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
 /// Returns the groups of a checkpoint task.
 pub fn assigned_groups(task: &Config) -> Vec<String> {
     list(task.get(GROUPS).map_or("", String::as_str)).map(str::to_owned).collect()
@@ -106,10 +112,7 @@ fn divide(kind: Kind, key: &str, items: &[String], tasks_max: usize) -> Vec<Conf
 }
 
 fn task(kind: Kind, index: usize) -> Config {
-    Config::from([
-        ("task.class".to_owned(), kind.task_class().to_owned()),
-        ("task.index".to_owned(), index.to_string()),
-    ])
+    Config::from([("task.class".to_owned(), kind.task_class().to_owned()), (TASK_INDEX.to_owned(), index.to_string())])
 }
 
 #[cfg(test)]

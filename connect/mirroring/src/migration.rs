@@ -3,6 +3,7 @@
 //! Copies and groups carry a mark on the target, a [`Hold`], which makes their clients wait. The marks are the truth, so
 //! every step can be repeated. The [`Status`] adds what a deleted mark cannot tell. Settings and rights are in [`crate::arrival`].
 
+pub mod failures;
 pub mod fencing;
 pub mod grants;
 pub mod groups;
@@ -12,7 +13,7 @@ pub mod topics;
 use std::time::Duration;
 
 pub use fencing::{can_fence, fence, fences, without_fences};
-pub use status::{GroupStatus, Stage, Status, Summary, TopicStatus, alias_of, status_topic};
+pub use status::{GroupStatus, Stage, Status, Summary, TopicStatus, Workers, alias_of, status_topic};
 
 /// The subject of the problem that the target may allow what the source denies. Nothing moves while it lasts.
 pub const RIGHTS: &str = "rights";

@@ -16,7 +16,7 @@ use ottla_observer::now;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{Arguments, marks};
+use super::{Arguments, leftovers, marks};
 use crate::migrate::source;
 use crate::migrate::status::connect;
 use crate::migrate::verify::REGISTRY_URL;
@@ -55,7 +55,7 @@ pub(super) async fn unfence(state: &Path, file: &Path, arguments: &Arguments) ->
     Ok(())
 }
 
-/// Opens the registry, and then deletes the status topic, so that an interrupted run can be repeated.
+/// Opens the registry, and deletes the mirror's topics. The status topic is last, so that an interrupted run can be repeated.
 pub(super) async fn finish(
     admin: &mut Admin,
     found: Option<Migration>,
@@ -71,6 +71,7 @@ pub(super) async fn finish(
     let topic = status_topic(&migration.alias);
     let has_topic = admin.topic(&topic).await?.is_some();
     await_silence(admin, &mut migration, arguments).await?;
+    let aliases = Vec::from_iter(others.iter().map(|other| other.alias.clone()));
     let mut held = marks::read_all(admin, &migration.status, others).await?;
     held.retain(|_, mark| mark.is_some());
     ensure!(
@@ -87,11 +88,19 @@ pub(super) async fn finish(
         let opened = Box::pin(registry.open()).await.map_err(anyhow::Error::msg);
         opened.context("cannot open the new registry for writes (--registry names another address)")?;
     }
+    let mut topics = Box::pin(leftovers::delete(admin, &migration.status.summary, &aliases)).await?;
     if has_topic {
         admin.delete_topic(&topic).await.with_context(|| format!("cannot delete topic {topic}"))?;
+        topics.deleted.push(topic);
     }
-    let sentence = format!("the migration from {} is finished", migration.alias);
-    arguments.output.done(&sentence, &json!({"finished": migration.alias}));
+    for (name, why) in &topics.kept {
+        arguments.output.remark(&one_line(&format!("kept topic {name}, because {why}")));
+    }
+    let deleted = count(topics.deleted.len(), "topic");
+    let sentence = format!("the migration from {} is finished; deleted {deleted} of its mirror", migration.alias);
+    arguments
+        .output
+        .done(&sentence, &json!({"finished": migration.alias, "deleted": topics.deleted, "kept": topics.kept}));
     Ok(())
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Five loops share the status, each with its own connections, so that a slow one does not keep clients waiting. `survey`
 //! and `census` watch the topics and groups. `topics` and `groups` move them, with a `fence` and the groups' `commits` and
-//! `stores`. The fifth writes the status. Only timers are lost in a kill.
+//! `stores`. The fifth writes the status, with the failures of the tasks. Only timers are lost in a kill.
 
 mod census;
 mod commits;
@@ -19,7 +19,8 @@ use ottla_client::{Answers, ClientError, ConfigChange, Offset};
 use ottla_config::catalogue::HOLD_KEY;
 use ottla_mirroring::client::Role;
 use ottla_mirroring::formats::KeyValue;
-use ottla_mirroring::migration::{GroupStatus, Hold, RIGHTS, Stage, Status, Summary, TopicStatus};
+use ottla_mirroring::migration::failures::Failures;
+use ottla_mirroring::migration::{GroupStatus, Hold, RIGHTS, Stage, Status, Summary, TopicStatus, Workers};
 use ottla_mirroring::settings::PUBLISHED;
 use ottla_mirroring::{Config, PartitionName};
 use parking_lot::Mutex;
@@ -28,8 +29,8 @@ use tokio::time::Instant;
 use super::Tasks;
 use crate::endpoint::LazyAdmin;
 use crate::internal::{Follower, InternalTopic, RETRY_PAUSE, Writer};
-use crate::report::{Failure, now};
-use crate::{Context, SettingError};
+use crate::report::{Failure, SUMMARY_LINES_MAX, now};
+use crate::{Context, OFFSET_TOPIC, SettingError};
 
 /// How often the target is asked for requests and waiting members. It adds to the pause of clients.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -52,6 +53,7 @@ struct Migration<'a> {
     context: &'a Context,
     tasks: &'a Tasks,
     follower: Follower<Status>,
+    failures: Follower<Failures>,
     state: Mutex<State>,
     store: tokio::sync::Mutex<Store>,
 }
@@ -100,17 +102,20 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
         }
     };
     status.grants.clear(); // the sync of rights writes them, and each save would clone them
+    let failures = Follower::new(topic.name.clone(), context.endpoint(Role::TargetConsumer)?, Failures::replay);
     let writer = Writer::new(topic, context.endpoint(Role::TargetProducer)?);
     let store = tokio::sync::Mutex::new(Store { writer, stored: status.clone(), unsent: Vec::new() });
     // Any topic may have been confirmed meanwhile. The first reading of the marks clears the others.
     status.topics.values_mut().for_each(TopicStatus::backdate_confirmation);
     let state = Mutex::new(State { source_seen_ms: status.summary.source_seen_ms, status, ..State::default() });
-    let migration = Migration { context, tasks, follower, state, store };
+    let migration = Migration { context, tasks, follower, failures, state, store };
     let surveying = Box::pin(survey::run(&migration, Clusters::new(context, Duration::MAX)?));
     let counting = Box::pin(census::run(&migration, LazyAdmin::new(context.endpoint(Role::SourceAdmin)?)));
     let cutting_over = Box::pin(topics::run(&migration, Clusters::new(context, URGENT_TIMEOUT)?));
     let handing_over = Box::pin(groups::run(&migration, Clusters::new(context, URGENT_TIMEOUT)?));
-    tokio::join!(surveying, counting, cutting_over, handing_over, Box::pin(migration.publish()));
+    let following = Box::pin(async { match migration.failures.run(&context.report).await {} });
+    let ((), ..) =
+        tokio::join!(following, surveying, counting, cutting_over, handing_over, Box::pin(migration.publish()));
     Ok(())
 }
 
@@ -126,7 +131,14 @@ impl Migration<'_> {
 
     fn summarize(&self) {
         let context = self.context;
+        let tasks = self.tasks.borrow().as_ref().map(Vec::len);
         let mut state = self.state.lock();
+        // Until both are known, the failures that the last connector has stored still apply.
+        let failures = (self.failures.contents.lock().as_ref().zip(tasks))
+            .map(|(failures, tasks)| failures.apply(tasks, &mut state.status.topics));
+        let is_copying = failures.is_some() && state.status.topics.values().all(|topic| topic.failure.is_none());
+        let worker = |key: &str| Some(context.worker.get(key)?.trim().to_owned());
+        let storage = [OFFSET_TOPIC, "status.storage.topic", "config.storage.topic"].into_iter().filter_map(worker);
         let is_known = |id: &String| state.status.groups.get(id).is_some_and(|group| group.stage != Stage::Conflict);
         let are_groups_ready = state.listed.as_ref().is_some_and(|listed| listed.keys().all(is_known));
         let published = PUBLISHED.iter().filter_map(|&key| Some((key.to_owned(), context.config.get(key)?.clone())));
@@ -135,11 +147,16 @@ impl Migration<'_> {
             source_seen_ms: state.status.summary.source_seen_ms,
             is_ready: state.are_topics_ready
                 && are_groups_ready
+                && is_copying
                 && self.has_rights()
                 && !crate::schemas::are_pending(&context.report),
             may_fence: context.settings.may_fence,
             config: published.collect(),
-            problems: context.report.problems(),
+            own_topics: vec![context.settings.policy.runs_topic(), context.settings.syncs_topic()],
+            workers: Workers { group: worker("group.id").unwrap_or_default(), topics: storage.collect() },
+            problems: (context.report.problems().into_iter())
+                .chain(failures.into_iter().flatten().take(SUMMARY_LINES_MAX))
+                .collect(),
             notes: context.report.notes(),
         };
         let at_ms = now().0;

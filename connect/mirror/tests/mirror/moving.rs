@@ -186,6 +186,57 @@ async fn a_confirmed_topic_is_fenced_where_possible_and_then_does_not_lapse() {
 }
 
 #[tokio::test]
+async fn a_topic_is_fenced_only_while_its_copy_advances_and_the_status_names_a_failure() {
+    let mut pair = Box::pin(prepare_fence()).await;
+    let (mut connector, task) = start(&pair).await;
+    task.stop().await;
+    write(&pair.source, 5..6).await.unwrap();
+    let settings = TransactionSettings { timeout: std::time::Duration::from_secs(600), ..Default::default() };
+    let mut writer = TransactionalProducer::connect(&pair.source.bootstrap, settings, "writer").await.unwrap();
+    writer.send("orders", &records(0, 6..7, 9000)).await.unwrap();
+    let limit = |bytes: &str| BTreeMap::from([(SEAL_KEY.to_owned(), ConfigChange::Set(bytes.to_owned()))]);
+    pair.source.admin.alter_topic_config("orders", &limit("5000")).await.unwrap();
+    let admin = &mut pair.target.admin;
+    until("the limit", async || {
+        admin.topic_values(&["orders"], SEAL_KEY).await.ok().filter(|all| all["orders"] == "5000")
+    })
+    .await;
+    request(&mut pair, "orders", Hold::Fence).await;
+    shows(&pair, "the wait", |status| says(status.topics["orders"].delay.as_deref(), "it is not fenced")).await;
+    assert_eq!(fences(&pair.source.admin.acls(&acls::ALL).await.unwrap()), []);
+
+    let _task = pair.task(Kind::Source, connector.first_task().await);
+    shows(&pair, "the fence", |status| status.topics["orders"].is_fenced).await;
+    writer.commit().await.unwrap();
+    let status = shows(&pair, "the failure", |status| {
+        let topic = &status.topics["orders"];
+        says(topic.failure.as_deref(), "offset 6 is too large") && !topic.is_fenced && !status.summary.is_ready
+    });
+    assert!(status.await.summary.problems.concat().contains("the copy of topic orders has failed"));
+    until("a write to the source", async || write(&pair.source, 7..8).await.ok()).await;
+
+    pair.source.admin.alter_topic_config("orders", &limit("50000")).await.unwrap();
+    let is_over = |status: &Status| status.topics["orders"].stage == Stage::Moved && status.summary.is_ready;
+    assert_eq!(shows(&pair, "the cut-over", is_over).await.topics["orders"].ends, [9]);
+}
+
+#[tokio::test]
+async fn a_transaction_that_does_not_end_costs_a_topic_its_fence() {
+    let mut pair = Box::pin(prepare_fence()).await;
+    let _mirror = start(&pair).await;
+    let settings = TransactionSettings { timeout: std::time::Duration::from_secs(600), ..Default::default() };
+    let mut writer = TransactionalProducer::connect(&pair.source.bootstrap, settings, "writer").await.unwrap();
+    writer.send("orders", &records(0, 5..7, 9)).await.unwrap();
+    request(&mut pair, "orders", Hold::Fence).await;
+    shows(&pair, "the fence", |status| status.topics["orders"].is_fenced).await;
+    shows(&pair, "its removal", |status| says(status.topics["orders"].delay.as_deref(), "it is not fenced")).await;
+    until("a write to the source", async || write(&pair.source, 7..8).await.ok()).await;
+    writer.commit().await.unwrap();
+    let status = shows(&pair, "the cut-over", |status| status.topics["orders"].stage == Stage::Moved).await;
+    assert!(status.topics["orders"].is_fenced && status.topics["orders"].ends == [9]);
+}
+
+#[tokio::test]
 async fn a_fence_that_would_let_super_users_pass_needs_a_confirmation() {
     let mut pair = Box::pin(prepare_fence()).await;
     let [_, denial] = fence(ResourceType::Topic, "orders");

@@ -1,7 +1,7 @@
 //! The records of a migration's status topic, which the mirror writes, and commands and the console read.
 //!
 //! The keys are `summary`, `topic/NAME`, `group/ID`, `forced/NAME` and `grant/ACL`. The values are JSON, and `null`
-//! removes an entry.
+//! removes an entry. Tasks add their [failures](super::failures).
 
 use std::collections::BTreeMap;
 
@@ -36,16 +36,30 @@ pub struct Summary {
     pub at_ms: i64,
     /// When the source last answered.
     pub source_seen_ms: i64,
-    /// Whether the rights have arrived, and every selected topic and group is held or has moved.
+    /// Whether the rights have arrived, every selected topic and group is held or has moved, and no copy has failed.
     pub is_ready: bool,
     /// The value of `ottla.migration.fence`.
     pub may_fence: bool,
     /// The connector's values for [`crate::settings::PUBLISHED`].
     pub config: BTreeMap<String, String>,
-    /// The connector's first hundred problems.
+    /// The topics of the target in which the connector keeps its offsets, apart from this one.
+    pub own_topics: Vec<String>,
+    /// The workers that run the connector.
+    pub workers: Workers,
+    /// The first hundred problems of the connector, and of its tasks.
     pub problems: Vec<String>,
     /// Its first hundred notes, such as settings that were left behind.
     pub notes: Vec<String>,
+}
+
+/// The group and the storage topics of a Connect cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Workers {
+    /// The id of its group.
+    pub group: String,
+    /// The topics with its offsets and its statuses, and last the one with its connectors.
+    pub topics: Vec<String>,
 }
 
 /// The state of a topic.
@@ -66,6 +80,8 @@ pub struct TopicStatus {
     pub is_fenced: bool,
     /// The sum of the source's ends for which the owner's confirmation is valid.
     pub confirmed_total: Option<i64>,
+    /// Why the copy of a partition has stopped.
+    pub failure: Option<String>,
     /// Why a requested cut-over waits.
     pub delay: Option<String>,
     /// Why the last request was turned down.

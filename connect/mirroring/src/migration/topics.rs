@@ -47,6 +47,21 @@ impl TopicStatus {
     }
 }
 
+/// Decides whether a topic may be fenced. Its copy must have reached the `goal`, which is the source's last stable offsets
+/// after the request. That shows that the copy advances, even if producers keep it behind the source's current ends.
+///
+/// # Errors
+/// If a fence might leave producers with neither cluster.
+pub fn decide_fence(goal: &[Offset], source: &[Offset], target: &[Offset]) -> Result<(), Delay> {
+    if source.len() != target.len() {
+        return Err(Delay::Partitions(source.len(), target.len()));
+    }
+    let has_arrived =
+        |index: usize| (*goal.get(index).unwrap_or(&source[index])..=source[index]).contains(&target[index]);
+    let behind = (0..source.len()).find(|index| !has_arrived(*index));
+    behind.map_or(Ok(()), |index| Err(Delay::Behind(index, source[index], target[index])))
+}
+
 /// Decides on a topic with this mark, given the ends of its partitions. Silence alone never opens it.
 pub fn decide_request(hold: Hold, (earlier, age): Earlier<'_>, source: &[Offset], target: &[Offset]) -> Verdict {
     match decide_cut_over(earlier, source, target) {

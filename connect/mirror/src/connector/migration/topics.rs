@@ -1,4 +1,7 @@
 //! Cuts over the topics whose marks ask for it: fences and seals the source, compares the ends, stores them, and opens the copy.
+//! `approach` keeps a topic unfenced until its copy is known to advance.
+
+mod approach;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,6 +15,7 @@ use ottla_mirroring::migration::topics::{Verdict, decide_request, decide_status}
 use ottla_mirroring::migration::{Hold, METADATA_DELAY_MAX, Stage, TopicStatus};
 use tokio::time::Instant;
 
+use self::approach::Approach;
 use super::fence::{Fencer, Fencing, SPREADING};
 use super::survey::{is_copy, mark_of};
 use super::{Clusters, Migration, POLL_INTERVAL, RIGHTS_DELAY, borrowed, ends_of, marking, read_ends};
@@ -22,6 +26,8 @@ use crate::seals::seal;
 const CATCH_UP_MAX: Duration = Duration::from_secs(1);
 const LAPSED: &str = "the source got records just before or after the confirmation; stop its producers, and release \
                       the topic again";
+const FAILED: &str = "its copy has failed; waiting until the cause is corrected";
+const LEADERLESS: &str = "waiting until its partitions have leaders in both clusters";
 const NOT_MIRRORED: &str = "the source no longer has the topic, or the mirror excludes it; delete the copy, or open it \
                             as it is with `ottla migrate release --force`";
 
@@ -35,11 +41,14 @@ struct CutOver<'a> {
 /// The progress of a topic whose mark is not `wait`.
 struct Request {
     hold: Hold,
+    approach: Approach,
     /// True if every source broker had the fence at the last check.
     is_fenced: bool,
     seal: Seal,
     /// The source's ends, and when they were first read.
     earlier: Option<(Vec<Offset>, Instant)>,
+    /// The ends of a fenced topic's incomplete copy, and when they were first read.
+    copied: Option<(Vec<Offset>, Instant)>,
     refusal: Option<String>,
     /// When the mark was set back to `wait`.
     withdrawn: Option<Instant>,
@@ -110,7 +119,16 @@ impl CutOver<'_> {
                 migration.change_topic(&name, |topic| topic.refusal = None);
                 let refusal =
                     migration.context.settings.mirrored_name(&name).is_none().then(|| NOT_MIRRORED.to_owned());
-                Request { hold, is_fenced: false, seal: Seal::Missing, earlier: None, refusal, withdrawn: None }
+                Request {
+                    hold,
+                    approach: Approach::Begun,
+                    is_fenced: false,
+                    seal: Seal::Missing,
+                    earlier: None,
+                    copied: None,
+                    refusal,
+                    withdrawn: None,
+                }
             });
             self.requests.insert(name, request);
         }
@@ -126,6 +144,7 @@ impl CutOver<'_> {
     /// round, since others can delete it.
     async fn fence(&mut self) -> Result<Vec<String>, ClientError> {
         let names = [self.asking_for(Hold::Fence), self.asking_for(Hold::Confirm)].concat();
+        let names = Box::pin(self.admit(names)).await?;
         let mut due = Vec::new();
         let states = self.fencer.raise(&mut self.clusters.source, &names).await;
         for (name, state) in states.inspect_err(|error| self.delay_all(&names, error))? {
@@ -202,7 +221,7 @@ impl CutOver<'_> {
             let Some(request) = self.requests.get_mut(name) else { continue };
             let Some((ends, copied)) = ends_of(&source, name).zip(ends_of(&target, name)) else {
                 request.refusal = (!source.contains_key(name)).then(|| NOT_MIRRORED.to_owned());
-                delays.insert(name.clone(), "waiting until its partitions have leaders in both clusters".to_owned());
+                delays.insert(name.clone(), LEADERLESS.to_owned());
                 continue;
             };
             // Sealing waits for a complete copy, which shows that the source's followers have all larger batches.
@@ -241,7 +260,8 @@ impl CutOver<'_> {
         let opened = self.open(&complete).await;
         delays.extend(Box::pin(self.find_transactions(&stalled)).await.unwrap_or_default());
         delays.iter().for_each(|(name, delay)| self.delay(name, delay));
-        opened.and(Box::pin(self.seal(&unsealed)).await)
+        let sealed = Box::pin(self.seal(&unsealed)).await;
+        opened.and(sealed).and(Box::pin(self.unfence_stalled(&source, &target)).await)
     }
 
     async fn open(&mut self, names: &[String]) -> Result<(), ClientError> {
@@ -301,7 +321,9 @@ impl CutOver<'_> {
     }
 
     fn delay(&self, name: &str, reason: &str) {
-        self.migration.change_topic(name, |topic| topic.delay = Some(reason.to_owned()));
+        self.migration.change_topic(name, |topic| {
+            topic.delay = Some(if topic.failure.is_some() { FAILED } else { reason }.to_owned());
+        });
     }
 
     fn delay_all(&self, names: &[String], error: &ClientError) {
