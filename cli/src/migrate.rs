@@ -1,6 +1,7 @@
 //! `ottla migrate`: moves in from any Kafka cluster. A mirror with `ottla.migration` does the work; these commands write
 //! its manifest, watch it, ask it for cut-overs, and check its result.
 
+mod losses;
 mod plan;
 mod release;
 mod source;

@@ -7,9 +7,11 @@ mod clients;
 mod contents;
 mod mirror;
 mod rights;
+mod secrets;
 mod survey;
 #[cfg(test)]
 mod tests;
+mod topics;
 mod users;
 
 use std::collections::BTreeSet;
@@ -20,6 +22,7 @@ use clap::Args;
 use ottla_mirroring::Settings;
 use serde_json::{Value, json};
 
+use self::secrets::Secrets;
 use self::survey::Survey;
 use super::source::NewRegistry;
 use crate::clusters::{self, Target};
@@ -60,6 +63,12 @@ pub(crate) struct Arguments {
     /// Write no KafkaUsers. The mirror then copies all ACLs and quotas itself.
     #[arg(long)]
     no_users: bool,
+    /// Write no KafkaTopics.
+    #[arg(long)]
+    no_kafka_topics: bool,
+    /// State that no client of the old MSK cluster logs in with IAM. Such a client would pass the fence.
+    #[arg(long)]
+    no_iam_clients: bool,
     /// Move no ACLs, quotas or users, because you set up the rights on the new cluster yourself.
     #[arg(long)]
     without_rights: bool,
@@ -80,9 +89,13 @@ enum Kind {
     Note,
 }
 
-/// The rows of the table: kind, subject and detail.
+/// The results of a plan apart from its resources.
 #[derive(Debug, Default)]
-struct Findings(BTreeSet<(Kind, String, String)>);
+struct Findings {
+    /// The rows of the table: kind, subject and detail.
+    rows: BTreeSet<(Kind, String, String)>,
+    secrets: Secrets,
+}
 
 /// Prints the findings, and the manifests unless there is an obstacle: a pipe into kubectl would ignore the exit status.
 ///
@@ -95,9 +108,12 @@ pub(super) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     clients::inspect(&page.transpose()?.unwrap_or_default(), &mut findings);
     let survey = clusters::runtime()?.block_on(survey::observe(state, arguments, &settings, &mut findings))?;
     let manifests = plan(arguments, &settings, &survey, &mut findings);
-    print_error(&Table::new("kind subject detail", findings.0.iter().map(|finding| json!(finding))).text());
-    let obstacles = findings.0.iter().filter(|(kind, ..)| *kind == Kind::Obstacle).count();
+    print_error(&Table::new("kind subject detail", findings.rows.iter().map(|finding| json!(finding))).text());
+    let obstacles = findings.rows.iter().filter(|(kind, ..)| *kind == Kind::Obstacle).count();
     ensure!(obstacles == 0, "the migration is blocked by {}, so no manifest was written", count(obstacles, "obstacle"));
+    for line in secrets::outline(&findings.secrets) {
+        print_line(&line);
+    }
     for manifest in &manifests {
         print_line(&format!("---\n{}", crate::get::yaml(manifest)));
     }
@@ -110,6 +126,7 @@ fn plan(arguments: &Arguments, settings: &Settings, survey: &Survey, findings: &
     rights::inspect(arguments, survey, findings);
     let mut manifests = vec![mirror::render(arguments, survey, findings)];
     manifests.extend(users::render(arguments, survey, findings));
+    manifests.extend(topics::render(arguments, settings, survey, findings));
     manifests
 }
 
@@ -137,11 +154,17 @@ impl Arguments {
 
 impl Findings {
     fn add(&mut self, kind: Kind, subject: impl Into<String>, detail: impl Into<String>) {
-        self.0.insert((kind, subject.into(), detail.into()));
+        self.rows.insert((kind, subject.into(), detail.into()));
     }
 
     fn obstacle(&mut self, subject: impl Into<String>, detail: impl Into<String>) {
         self.add(Kind::Obstacle, subject, detail);
+    }
+
+    /// Adds an entry that the owner must put into a Secret. `content` describes its value.
+    fn secret(&mut self, name: &str, key: &str, content: &str) {
+        self.add(Kind::Secret, name, format!("needs the entry {key}: {content}"));
+        self.secrets.entry(name.to_owned()).or_default().insert(key.to_owned(), content.to_owned());
     }
 
     fn note(&mut self, subject: impl Into<String>, detail: impl Into<String>) {

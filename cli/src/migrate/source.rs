@@ -24,7 +24,7 @@ pub(super) struct Source {
 /// The option that selects the new cluster's registry.
 #[derive(Debug, Args)]
 pub(super) struct NewRegistry {
-    /// The new schema registry [default: that of the context or of --command-config, which also hold its login].
+    /// The new schema registry's URL, or the name of a local one [default: that of the context, or of `ottla up`].
     #[arg(long, value_name = "URL")]
     registry: Option<String>,
 }
@@ -38,11 +38,13 @@ pub(super) struct RegistryAccess {
     pub(super) local: Option<RegistryApi>,
     /// The trusted CAs, as PEM text.
     pub(super) certificates: Option<String>,
+    /// The most requests per second, if that is not the default.
+    pub(super) rate: Option<u32>,
     /// The way of this process to a registry on Kubernetes, which belongs in no manifest either.
     pub(super) tunneled: Option<Box<RegistryAccess>>,
 }
 
-/// Connects to the cluster that a Java client's properties file describes.
+/// Connects to the cluster that a client's file describes.
 ///
 /// # Errors
 /// If the file is invalid, or the cluster cannot be reached.
@@ -50,8 +52,14 @@ pub(super) async fn connect(file: &Path) -> Result<Source> {
     let mut loaded = login::load(Some(file), &[])?;
     login::read_pipes(&mut loaded)?;
     let properties: Config = loaded.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-    let endpoint =
-        ottla_mirror::read_endpoint(&properties, "ottla-migrate").with_context(|| file.display().to_string())?;
+    if ottla_mirroring::client::uses_iam(&properties) {
+        // Only the mirror's reader honors this key.
+        loaded.remove("sasl.client.callback.handler.class");
+    }
+    let read =
+        ottla_endpoint::check(&loaded).and_then(|()| Ok(ottla_mirror::read_endpoint(&properties, "ottla-migrate")?));
+    let endpoint = read.with_context(|| file.display().to_string())?;
+    login::note_verification(&loaded, &endpoint.settings);
     let admin = Box::pin(Admin::connect(&endpoint.bootstrap, endpoint.settings)).await;
     Ok(Source { properties, admin: admin.context("connect to the old cluster")? })
 }
@@ -73,6 +81,19 @@ impl NewRegistry {
         self.access(state, target, default_url)?.map(|access| access.open()).transpose()
     }
 
+    /// Like [`NewRegistry::access`], but falls back to the only registry of the new cluster.
+    pub(super) fn find(
+        &self,
+        state: &Path,
+        target: &Target,
+        default_url: Option<&str>,
+    ) -> Result<Option<RegistryAccess>> {
+        match self.access(state, target, default_url)? {
+            None => self.access(state, target, services::registry_url(state, target, None)?.as_deref()),
+            found => Ok(found),
+        }
+    }
+
     /// Like [`NewRegistry::open`], without a client. As in `ottla schemas`, a stored login goes only to the stored URL.
     pub(super) fn access(
         &self,
@@ -80,7 +101,11 @@ impl NewRegistry {
         target: &Target,
         default_url: Option<&str>,
     ) -> Result<Option<RegistryAccess>> {
-        let given = self.registry.as_deref();
+        let given = match self.registry.as_deref() {
+            Some(name) if !name.contains(':') => services::registry_url(state, target, Some(name))?,
+            url => url.map(str::to_owned),
+        };
+        let given = given.as_deref();
         let (properties, _) = target.properties()?;
         let stored = RegistryAccess::read(&properties)?.filter(|stored| given.is_none_or(|url| url == stored.url));
         let url = given.or(default_url).filter(|url| !url.is_empty());
@@ -91,6 +116,8 @@ impl NewRegistry {
         {
             access.tunneled = RegistryAccess::read(&keys)?.map(Box::new);
         }
+        // Only the old registry shares a rate limit with applications.
+        access.rate.get_or_insert(u32::MAX);
         Ok(Some(RegistryAccess { local: services::local::registry_at(state, &access.url)?, ..access }))
     }
 }
@@ -110,14 +137,21 @@ impl RegistryAccess {
         };
         let login = keys.get("username").zip(keys.get("password"));
         let user_info = login.map(|(user, password)| format!("{user}:{password}"));
-        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, certificates, ..RegistryAccess::default() }))
+        let rate = keys.get("requests.per.second").map(|text| {
+            let rule = "schema.registry.requests.per.second: must be a whole number of at least 1";
+            text.trim().parse().ok().filter(|rate| 1 <= *rate).with_context(|| format!("{rule}; got {text:?}"))
+        });
+        let rate = rate.transpose()?;
+        Ok(Some(RegistryAccess { url: url.to_owned(), user_info, certificates, rate, ..RegistryAccess::default() }))
     }
 
     /// Returns a client. Nothing is contacted yet.
     pub(super) fn open(&self) -> Result<Registry> {
-        if let Some(tunneled) = &self.tunneled {
-            return tunneled.open();
-        }
+        let registry = self.tunneled.as_deref().unwrap_or(self).client()?;
+        Ok(self.rate.into_iter().fold(registry, Registry::with_rate))
+    }
+
+    fn client(&self) -> Result<Registry> {
         let login =
             self.user_info.clone().or_else(|| Some(format!("operator:{}", self.local.as_ref()?.token.as_ref()?)));
         let authorities = match &self.local {

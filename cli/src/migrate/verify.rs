@@ -16,13 +16,14 @@ use clap::Args;
 use ottla_client::{Admin, Answers, ClientError, Offset, Topic};
 use ottla_config::catalogue::IMPORT_KEY;
 use ottla_mirror::schemas::subjects_of;
-use ottla_mirroring::arrival::{carry_config, is_safer};
+use ottla_mirroring::arrival::{LOST_SYNC, carry_config, is_refused, is_safer, loses_sync};
 use ottla_mirroring::filter::Patterns;
 use ottla_mirroring::migration::{Stage, Status};
 use ottla_mirroring::settings::MIGRATION;
 use ottla_mirroring::{Config, Settings};
 use serde_json::{Value, json};
 
+use super::losses;
 use super::source::{self, NewRegistry};
 use super::status::Which;
 use crate::clusters::{self, Target};
@@ -193,9 +194,7 @@ impl Comparison {
                     format!("has {partitions} on the old cluster, and {} on the new", new.partitions.len()),
                 );
             }
-            let mut expected = carry_config(&self.settings, &old_config).values;
-            expected.retain(|key, value| !new_config.get(key).is_some_and(|new| is_safer(key, new, value)));
-            self.findings.compare_values("setting", name, &expected, Some(&new_config));
+            self.findings.compare_settings(&self.settings, name, &old_config, &new_config);
             let cleanup = Cleanup::of(&old_config, arguments.once_compacted.contains(name));
             pairs.push(Pair { old: old.clone(), new, cleanup, is_importing });
         }
@@ -234,6 +233,20 @@ impl Findings {
             self.rows.push(json!([kind, name, "NotCompared", hints::message(error)]));
         }
         result.ok()
+    }
+
+    /// Compares the effective settings of a topic. A guarantee that no setting of the copy stands for gets a note.
+    fn compare_settings(&mut self, settings: &Settings, topic: &str, old: &Config, new: &Config) {
+        let mut carried = carry_config(settings, old);
+        carried.values.retain(|key, value| !new.get(key).is_some_and(|new| is_safer(key, new, value)));
+        self.compare_values("setting", topic, &carried.values, Some(new));
+        for (key, why) in carried.left.iter().filter(|(key, _)| old.get(*key).is_some_and(|text| is_refused(key, text)))
+        {
+            self.note("setting", topic, format!("{key} is not copied ({why})"));
+        }
+        if loses_sync(old, new) {
+            self.note("setting", topic, LOST_SYNC);
+        }
     }
 
     /// Reports each value of the old cluster that the new one lacks.
@@ -280,13 +293,43 @@ async fn compare_schemas(
     findings: &mut Findings,
 ) -> Result<()> {
     let old = source::registry(properties)?.context("the file of --from must have the old schema.registry.url")?;
-    let new =
-        arguments.registry.open(state, &arguments.target, url)?.context("--registry must name the new registry")?;
+    let new = arguments.registry.find(state, &arguments.target, url)?;
+    let new = new.context("--registry must name the new registry")?.open()?;
     let old = old.read(subjects).await.map_err(anyhow::Error::msg).context("cannot read the old registry")?;
     let new = new.read(&old.subjects()).await.map_err(anyhow::Error::msg).context("cannot read the new registry")?;
     let differences = old.compare(&new);
-    for sentence in differences.conflicts.iter().chain(&differences.missing) {
+    for sentence in differences.conflicts.iter().chain(&differences.missing).chain(&losses::encryption(&old)) {
         findings.differs("schema", "", sentence);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_guarantees_of_a_redpanda_topic_are_compared() {
+        let config = |text: &str| -> Config {
+            let entries = text.split(' ').filter_map(|word| word.split_once('='));
+            entries.map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+        };
+        let settings = Settings::parse(&config("ottla.migration=true")).unwrap();
+        for (old, new, expected) in [
+            ("delete.retention.ms=-1", "delete.retention.ms=86400000", "Differs"),
+            ("delete.retention.ms=-1", "delete.retention.ms=9223372036854775807", ""),
+            ("write.caching=false", "flush.messages=9", "Note"),
+            ("write.caching=false", "flush.messages=1", ""),
+            ("write.caching=true", "flush.messages=9", ""),
+            ("segment.ms=-1", "segment.ms=9", "Note"),
+        ] {
+            let mut findings = Findings::default();
+            findings.compare_settings(&settings, "orders", &config(old), &config(new));
+            assert_eq!(
+                String::from_iter(findings.rows.iter().filter_map(|row| row[2].as_str())),
+                expected,
+                "{old} {new}"
+            );
+        }
+    }
 }

@@ -1,7 +1,12 @@
 //! `ottla migrate plan` between two running brokers.
 
+use ottla_config::Properties;
+use ottla_console_cluster::services::Services;
+use ottla_http::Method;
+use ottla_test_cluster::until;
 use serde_json::json;
 
+use crate::encoded::registry;
 use crate::examples::examples;
 use crate::shell::Shell;
 
@@ -35,7 +40,7 @@ fn a_plan_has_the_old_users_passes_the_check_and_changes_nothing() {
     assert_eq!(contents(), before);
 
     let resources = ottla_yaml::values(&written).unwrap();
-    let [mirror, ada, eve] = resources.as_slice() else { panic!("{written}") };
+    let [mirror, ada, eve, orders] = resources.as_slice() else { panic!("{written}") };
     assert_eq!(mirror["spec"]["target"]["bootstrapServers"], new.bootstrap);
     assert_eq!(
         mirror["spec"]["mirrors"][0]["sourceConnector"]["config"],
@@ -49,6 +54,10 @@ fn a_plan_has_the_old_users_passes_the_check_and_changes_nothing() {
         eve["spec"]["authorization"]["acls"],
         json!([{"resource": prefix, "operations": ["Read"], "type": "deny"}])
     );
+    assert_eq!(orders["metadata"]["annotations"]["strimzi.io/managed"], "false");
+    // The outline is valid only with its password.
+    new.fails("sed -n 's/^# //p' move.yaml > secrets.yaml && ottla check secrets.yaml >&2", "stringData.ada");
+    new.run(r"sed -i 's/\[.*/swordfish/' secrets.yaml && ottla check secrets.yaml");
     let findings = new.run("cat findings");
     for words in ["needs the entry ada", "topic _confluent-metrics", "moves 1 topic and", "cannot tell"] {
         assert!(findings.contains(words), "{words}: {findings}");
@@ -79,4 +88,81 @@ fn a_plan_with_an_obstacle_writes_no_manifest() {
         assert_eq!(new.run("cat move.yaml"), "");
     }
     assert!(new.run(&format!("{PLAN} --topics fares --target-address new:9092")).contains("new:9092"));
+}
+
+#[test]
+fn a_kafka_topic_follows_the_source_until_its_topic_has_moved() {
+    let (old, _old_broker) = Shell::with_broker(&["log.retention.hours=720", "log.roll.hours=2"]);
+    let (new, _new_broker) = Shell::with_broker(&["min.insync.replicas=2"]);
+    new.run(&format!("echo bootstrap.servers={} > old.properties", old.bootstrap));
+    old.run("ottla topics create Orders -p 3 -c min.insync.replicas=1");
+    let planned = |is_managed: bool| {
+        let topic = until("the KafkaTopic", || {
+            let last = ottla_yaml::values(&new.run(&format!("{PLAN} 2> findings")))?.pop();
+            Ok(last.filter(|one| one["kind"] == "KafkaTopic" && one["metadata"]["annotations"].is_null() == is_managed))
+        });
+        topic.unwrap()["spec"].take()
+    };
+    let config = json!({
+        "cleanup.policy": "delete", "delete.retention.ms": "86400000", "min.compaction.lag.ms": "0",
+        "min.insync.replicas": "1", "retention.bytes": "-1", "retention.ms": "2592000000", "segment.ms": "7200000",
+    });
+    let expected = json!({"topicName": "Orders", "partitions": 3, "config": config});
+    assert_eq!(planned(false), expected);
+    assert!(new.run("cat findings").contains("default of 2; this affects Orders"));
+
+    new.run("ottla topics create mm2-migration.old.internal");
+    new.run("ottla topics create Orders -p 4 -c ottla.import=true -c retention.ms=-1");
+    assert_eq!(planned(false), expected);
+    new.run("ottla configs alter --topic Orders --delete-config ottla.import");
+    assert_eq!(planned(true), json!({"topicName": "Orders", "partitions": 4, "config": {"retention.ms": "-1"}}));
+}
+
+#[test]
+fn a_role_is_an_obstacle_and_a_difference_even_if_its_rule_is_copied() {
+    let (old, _old_broker) = Shell::with_broker(&SECURED);
+    let (new, _new_broker) = Shell::with_broker(&SECURED);
+    new.run(&format!("echo bootstrap.servers={} > old.properties", old.bootstrap));
+    let prepare = |shell: &Shell| {
+        shell.run("ottla topics create orders");
+        shell.run("ottla acls add --allow-principal RedpandaRole:billing --operation Read --topic orders");
+        shell.await_cells("ottla acls list", "name", "orders");
+    };
+    prepare(&old);
+    new.fails(PLAN, "is not a user");
+    new.run(&format!("{PLAN} --without-rights"));
+    prepare(&new);
+    new.fails("ottla migrate verify --from old.properties >&2", "is not a user");
+}
+
+#[test]
+fn a_rule_that_encrypts_is_an_obstacle_and_a_difference_wherever_it_is() {
+    let (old, _old_broker) = Shell::with_broker(&[]);
+    let (new, _new_broker) = Shell::with_broker(&[]);
+    let [(old_url, _old_registry), (new_url, _new_registry)] = [&old, &new].map(|shell| registry(shell, &[]));
+    new.run(&format!("printf 'bootstrap.servers={}\\nschema.registry.url={old_url}' > old.properties", old.bootstrap));
+    old.run("ottla topics create patients");
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let send = |method: Method, path: &str, body| {
+        for url in [&old_url, &new_url] {
+            let properties = Properties::parse(&format!("registry.url={url}")).unwrap();
+            let client = Services::read(&properties).unwrap().registry.unwrap();
+            until(path, || Ok(Some(runtime.block_on(client.send(method.clone(), path, Some(&body)))?))).unwrap();
+        }
+    };
+    let rules =
+        |list: &str, kind: &str| json!({list: [{"name": "r", "kind": "TRANSFORM", "mode": "WRITEREAD", "type": kind}]});
+    let schema = |rules| json!({"schema": r#""string""#, "ruleSet": rules});
+    let plan = format!("{PLAN} --registry {new_url}");
+    send(Method::POST, "/subjects/plain/versions", schema(rules("domainRules", "CEL_FIELD")));
+    new.run(&plan);
+
+    send(Method::POST, "/subjects/fields/versions", schema(rules("domainRules", "ENCRYPT")));
+    send(Method::PUT, "/config/patients-value", json!({"overrideRuleSet": rules("encodingRules", "ENCRYPT_PAYLOAD")}));
+    send(Method::PUT, "/config", json!({"defaultRuleSet": rules("domainRules", "ENCRYPT")}));
+    let places =
+        r#"in version 1 of subject "fields", the default configuration and the configuration of "patients-value","#;
+    new.fails(&plan, places);
+    new.run("ottla topics create patients");
+    new.fails(&format!("ottla migrate verify --from old.properties --registry {new_url} >&2"), places);
 }

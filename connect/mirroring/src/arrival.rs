@@ -12,6 +12,13 @@ use crate::topics::{DISKLESS, OWN_PREFIX, affects_retention};
 /// The limit for timestamps that KIP-937 has replaced with [`TIMESTAMP_LIMITS`].
 const TIMESTAMP_DIFFERENCE: &str = "message.timestamp.difference.max.ms";
 const TIMESTAMP_LIMITS: [&str; 2] = ["message.timestamp.before.max.ms", "message.timestamp.after.max.ms"];
+/// Redpanda reports -1 for tombstones that never expire, which Kafka refuses.
+const TOMBSTONE_RETENTION: &str = "delete.retention.ms";
+
+/// The explanation and the remedy for a copy that [loses the sync](loses_sync) of its source.
+pub const LOST_SYNC: &str = "the old cluster acknowledges a write once most replicas have synced it, and the new one \
+    before any has; for that guarantee, set flush.messages=1 and a min.insync.replicas of most replicas, and turn on \
+    the brokers' journal with ottla.journal.bytes";
 
 /// The configuration of a source topic, divided by whether it moves.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -64,6 +71,9 @@ pub fn carry_config(settings: &Settings, effective: &Config) -> Carried {
             }
         }
     }
+    if let Some(text) = source.get_mut(TOMBSTONE_RETENTION).filter(|text| text.trim() == "-1") {
+        *text = i64::MAX.to_string();
+    }
     let mut carried = Carried::default();
     for (key, text) in source {
         match carry_value(settings, &key, &text) {
@@ -95,8 +105,24 @@ pub fn is_safer(key: &str, one: &str, other: &str) -> bool {
     match key {
         "min.insync.replicas" => other.parse::<i32>().ok() < one.parse().ok(),
         "unclean.leader.election.enable" => (one, other) == ("false", "true"),
+        "flush.messages" | "flush.ms" => {
+            matches!((one.parse::<i64>(), other.parse()), (Ok(one), Ok(other)) if one < other)
+        }
         _ => false,
     }
+}
+
+/// Returns whether a source topic syncs each write before it acknowledges it, as Redpanda's do by default, and its copy
+/// does not. Both configurations are the effective ones.
+pub fn loses_sync(source: &Config, copy: &Config) -> bool {
+    source.get("write.caching").is_some_and(|value| value != "true")
+        && copy.get("flush.messages").is_none_or(|count| count != "1")
+}
+
+/// Returns whether Ottla has a topic's key, but refuses this value. The copy then behaves differently, even if the source
+/// only inherits the value.
+pub fn is_refused(key: &str, text: &str) -> bool {
+    catalogue::topic_key(key).is_some_and(|row| row.parse(text).is_err())
 }
 
 /// Returns the quotas of an entity, or the settings of a group, to write: those that the target lacks, and those that the

@@ -35,6 +35,7 @@ use ottla_model::tenancy::cluster_of;
 use ottla_vocabulary::{Timestamp, TopicName, Uuid};
 use serde_json::{Value, json};
 
+pub use self::omitted::inherited;
 pub use self::owner::claimed_topic;
 use self::owner::winner;
 use crate::effect;

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use indicatif::HumanBytes;
-use ottla_client::ConfigSource;
-use ottla_mirroring::arrival::carry_config;
-use ottla_mirroring::{Config, Settings};
+use ottla_mirroring::Settings;
+use ottla_mirroring::arrival::{carry_config, is_refused};
 
 use super::Findings;
-use super::survey::{OldCluster, Survey};
+use super::survey::{OldCluster, Survey, TopicFacts};
 use crate::output::count;
 
 /// The keys with which Apache Kafka, Confluent and Redpanda keep a topic's older records in an object store.
@@ -44,12 +43,12 @@ pub(super) fn inspect(settings: &Settings, survey: &Survey, findings: &mut Findi
 
 fn inspect_settings(settings: &Settings, old: &OldCluster, findings: &mut Findings) {
     let mut left: BTreeMap<(String, String), Vec<&String>> = BTreeMap::new();
-    for (topic, entries) in &old.topics {
-        let effective: Config =
-            entries.iter().filter_map(|(key, entry)| Some((key.clone(), entry.value.clone()?))).collect();
-        for (key, why) in carry_config(settings, &effective).left {
+    for (topic, TopicFacts { config, .. }) in &old.topics {
+        for (key, why) in carry_config(settings, &config.effective).left {
             // Every topic inherits dozens of a vendor's keys, which nobody has chosen.
-            if entries.get(&key).is_some_and(|entry| entry.source == ConfigSource::Topic) {
+            if config.overrides.contains_key(&key)
+                || config.effective.get(&key).is_some_and(|text| is_refused(&key, text))
+            {
                 left.entry((key, why)).or_default().push(topic);
             }
         }
@@ -80,5 +79,5 @@ fn inspect_space(survey: &Survey, findings: &mut Findings) {
 
 fn topics_with<'o>(old: &'o OldCluster, key: &str, fits: impl Fn(&str) -> bool) -> Vec<&'o String> {
     let topics = old.topics.iter();
-    topics.filter_map(|(name, entries)| fits(entries.get(key)?.value.as_deref()?).then_some(name)).collect()
+    topics.filter_map(|(name, topic)| fits(topic.config.effective.get(key)?).then_some(name)).collect()
 }

@@ -8,14 +8,15 @@ use ottla_mirroring::{Config, Settings};
 use serde_json::{Value, json};
 
 use super::survey::{NewCluster, Survey};
-use super::{Arguments, Findings, Kind};
+use super::{Arguments, Findings};
 
 /// The alias of the source.
 pub(super) const OLD: &str = "old";
 const NEW: &str = "new";
 /// The mirror's defaults, and the state of registries and of vendors' services.
 const EXCLUDED_TOPICS: &str = r"mm2.*\.internal,.*\.replica,__.*,_schemas,_confluent.*,_redpanda.*";
-const EXCLUDED_GROUPS: &str = "console-consumer-.*,__.*,schema-registry";
+/// The groups of those services keep their members for as long as the old cluster runs, so they could never move.
+const EXCLUDED_GROUPS: &str = "console-consumer-.*,__.*,schema-registry,_confluent.*,ConfluentTelemetryReporter.*";
 
 /// The settings of a login that may be kept in Git.
 const PUBLIC_KEYS: [&str; 6] = [
@@ -118,6 +119,9 @@ fn connector_config(arguments: &Arguments, survey: &Survey, findings: &mut Findi
     }
     for (access, (side, alias)) in survey.registries.iter().flatten().zip([("source", OLD), ("target", NEW)]) {
         config.insert(format!("{MIGRATION}.{side}.registry.url"), access.url.clone());
+        if let Some(rate) = access.rate.filter(|_| alias == OLD) {
+            config.insert(format!("{MIGRATION}.source.registry.requests.per.second"), rate.to_string());
+        }
         note_loopback(&access.url, findings);
         for (key, value, content) in [
             ("registry.user.info", &access.user_info, "USER:PASSWORD for the registry"),
@@ -179,7 +183,10 @@ fn same_login(properties: &Properties, secret: &str, findings: &mut Findings) ->
         if PUBLIC_KEYS.contains(&key) {
             config.insert(key.to_owned(), text.trim().to_owned());
         } else if SECRET_KEYS.contains(&key) {
-            config.insert(key.to_owned(), refer(secret, key, "the value of that property", findings));
+            config.insert(
+                key.to_owned(),
+                refer(secret, key, "the value of that property in the client's file", findings),
+            );
         }
     }
     if has_store(properties, "keystore") {
@@ -196,7 +203,7 @@ fn same_login(properties: &Properties, secret: &str, findings: &mut Findings) ->
 
 /// Lists an entry of a Secret, and returns its placeholder.
 fn refer(secret: &str, key: &str, content: &str, findings: &mut Findings) -> String {
-    findings.add(Kind::Secret, secret, format!("needs the entry {key}: {content}"));
+    findings.secret(secret, key, content);
     secret_entry(secret, key)
 }
 

@@ -9,6 +9,7 @@ use ottla_mirroring::migration::{can_fence, status_topic};
 
 use super::survey::{OldCluster, Survey};
 use super::{Arguments, Findings, Kind, mirror};
+use crate::migrate::losses::{ROLE, roles};
 
 /// The values of `authorizer.class.name` with which ACLs are the only rights.
 const AUTHORIZERS: [&str; 4] = [
@@ -18,6 +19,9 @@ const AUTHORIZERS: [&str; 4] = [
     "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 ];
 
+/// The start of the names of MSK's listeners for IAM, such as `CLIENT_IAM_PUBLIC`.
+const IAM_LISTENER: &str = "CLIENT_IAM";
+
 /// Adds the findings about rights.
 pub(super) fn inspect(arguments: &Arguments, survey: &Survey, findings: &mut Findings) {
     let Survey { old, new, .. } = survey;
@@ -26,7 +30,7 @@ pub(super) fn inspect(arguments: &Arguments, survey: &Survey, findings: &mut Fin
     if arguments.without_rights {
         findings.note("rights", "no quota or ACL moves, not even a denial; set them up before you apply the manifests");
     } else {
-        if let Some(why) = why_unknown(old) {
+        if let Some(why) = why_unknown(arguments, old) {
             findings.obstacle("rights", format!("{why}; to set up the rights yourself, add --without-rights"));
         }
         inspect_rules(arguments, survey, mirror.as_ref(), findings);
@@ -70,9 +74,9 @@ pub(super) fn rules(old: &OldCluster) -> impl Iterator<Item = &Rule> {
 }
 
 /// Returns why the ACLs that were read are not all of the old cluster's rights.
-fn why_unknown(old: &OldCluster) -> Option<String> {
-    if uses_iam(old) {
-        return Some("IAM policies are not ACLs, and cannot move".to_owned());
+fn why_unknown(arguments: &Arguments, old: &OldCluster) -> Option<String> {
+    if let Some(why) = why_iam(arguments, old) {
+        return Some(format!("IAM policies are not ACLs, and cannot move ({why})"));
     }
     if old.properties.get("bootstrap.servers").is_some_and(|addresses| addresses.contains(".confluent.cloud:")) {
         return Some("Confluent Cloud's role bindings are not ACLs, and cannot move".to_owned());
@@ -84,6 +88,30 @@ fn why_unknown(old: &OldCluster) -> Option<String> {
     Some(format!("the authorizer {class} may have rules that are not ACLs, and those cannot move"))
 }
 
+/// Returns why clients of the old cluster may log in with IAM. MSK offers it beside other logins, and applies no ACL to it.
+fn why_iam(arguments: &Arguments, old: &OldCluster) -> Option<String> {
+    if uses_iam(old) {
+        return Some("the file of --from logs in with IAM".to_owned());
+    }
+    let bootstrap = old.properties.get("bootstrap.servers").unwrap_or_default();
+    let evidence = match old.listeners.iter().find(|name| name.starts_with(IAM_LISTENER)) {
+        _ if arguments.no_iam_clients => return None,
+        Some(name) => format!("the old brokers have the listener {name}"),
+        None if old.listeners.is_empty() && bootstrap.split(',').chain([old.address.as_str()]).any(is_of_msk) => {
+            "the old brokers belong to MSK, and do not show their listeners".to_owned()
+        }
+        None => return None,
+    };
+    Some(format!("{evidence}; if no client logs in with IAM, add --no-iam-clients"))
+}
+
+/// Returns whether an address is like `b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com:9096`.
+fn is_of_msk(address: &str) -> bool {
+    let address = address.to_ascii_lowercase();
+    let domain = [".amazonaws.com", ".api.aws", ".on.aws"].into_iter().find_map(|domain| address.split_once(domain));
+    domain.and_then(|(host, _)| host.rsplit('.').nth(1)).is_some_and(|service| service.starts_with("kafka"))
+}
+
 fn uses_iam(old: &OldCluster) -> bool {
     let config = old.properties.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
     ottla_mirroring::client::uses_iam(&config)
@@ -93,6 +121,9 @@ fn inspect_rules(arguments: &Arguments, survey: &Survey, mirror: Option<&String>
     let Survey { old, new, .. } = survey;
     if old.rights.acls == Acls::NoAuthorizer {
         return;
+    }
+    for principal in roles(rules(old)) {
+        findings.obstacle(principal, format!("{ROLE}; to set up the rights yourself, add --without-rights"));
     }
     if old.rights.authorizer.is_none() {
         findings
@@ -172,14 +203,19 @@ fn stops_mirror(rule: &Rule, arguments: &Arguments, old: &OldCluster) -> bool {
 
 fn inspect_fence(arguments: &Arguments, old: &OldCluster, findings: &mut Findings) {
     const CONFIRM: &str = "`ottla migrate release --confirm`";
-    match &old.rights.acls {
+    match (&old.rights.acls, why_iam(arguments, old)) {
         _ if !arguments.fence => {
             findings.note(
                 "fence",
                 format!("is off, so nothing stops an old client, and each topic and group needs {CONFIRM}"),
             );
         }
-        Acls::Rules(rules) if !uses_iam(old) => {
+        (_, Some(why)) => {
+            let detail =
+                format!("does not stop clients that log in with IAM ({why}); leave out --fence, and use {CONFIRM}");
+            findings.obstacle("fence", detail);
+        }
+        (Acls::Rules(rules), None) => {
             findings.note("fence", "needs Alter on the old cluster for the mirror's login");
             let topics = old.topics.keys().filter(|name| !can_fence(rules, ResourceType::Topic, name));
             findings.note_all("fence", &format!("cannot lock topics without an ACL, which need {CONFIRM}"), topics);

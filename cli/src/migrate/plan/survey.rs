@@ -5,17 +5,21 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use ottla_client::admin::groups::ListedGroup;
-use ottla_client::{Admin, ConfigEntry, ScramMechanism, Topic};
+use ottla_client::{Admin, ClientError, ConfigEntry, ConfigSource, ScramMechanism, Topic};
 use ottla_config::Properties;
-use ottla_config::catalogue::IMPORT_KEY;
+use ottla_config::catalogue::{self, IMPORT_KEY};
 use ottla_mirror::rights::{self, Rights};
-use ottla_mirroring::Settings;
+use ottla_mirror::schemas::subjects_of;
+use ottla_mirroring::arrival::TopicConfig;
 use ottla_mirroring::migration::status_topic;
 use ottla_mirroring::topics::REPLICAS_MIN;
+use ottla_mirroring::{Config, Settings};
+use ottla_plan::topics::inherited;
 use serde_json::Value;
 
 use super::{Arguments, Findings};
 use crate::clusters;
+use crate::migrate::losses;
 use crate::migrate::source::{self, RegistryAccess};
 use crate::output::count;
 
@@ -35,9 +39,13 @@ pub(super) struct Survey {
 /// The facts about the source.
 pub(super) struct OldCluster {
     pub(super) properties: Properties,
+    /// The address that one broker advertises.
+    pub(super) address: String,
+    /// The names of that broker's listeners, in capitals; none if it hides them.
+    pub(super) listeners: BTreeSet<String>,
     pub(super) rights: Rights,
-    /// The topics that move, with their settings.
-    pub(super) topics: BTreeMap<String, BTreeMap<String, ConfigEntry>>,
+    /// The topics that move.
+    pub(super) topics: BTreeMap<String, TopicFacts>,
     pub(super) skipped_topics: BTreeSet<String>,
     /// The groups that move.
     pub(super) groups: BTreeMap<String, ListedGroup>,
@@ -60,12 +68,39 @@ pub(super) struct NewCluster {
     pub(super) rights: Rights,
     pub(super) broker_count: usize,
     pub(super) default_replicas: usize,
+    /// The settings that a new topic inherits; none if the brokers hide them.
+    pub(super) topic_defaults: Config,
+    /// The copies that the migration has opened.
+    pub(super) moved: BTreeMap<String, TopicFacts>,
+    /// Whether the Kafka resource is known to have no `topicOperator`.
+    pub(super) lacks_topic_operator: bool,
+}
+
+/// The facts about a topic in one cluster.
+#[derive(Clone, Default)]
+pub(super) struct TopicFacts {
+    pub(super) partitions: usize,
+    pub(super) config: TopicConfig,
 }
 
 impl Survey {
     /// Returns the replication factor of the copies. A low default must not make them less durable than the originals.
     pub(super) fn replicas(&self) -> usize {
         self.old.replicas_max.max(REPLICAS_MIN).min(self.new.broker_count).max(self.new.default_replicas)
+    }
+}
+
+impl TopicFacts {
+    fn new(topic: &Topic, entries: BTreeMap<String, ConfigEntry>) -> TopicFacts {
+        let mut config = TopicConfig::default();
+        for (key, entry) in entries {
+            let Some(value) = entry.value else { continue };
+            if entry.source == ConfigSource::Topic {
+                config.overrides.insert(key.clone(), value.clone());
+            }
+            config.effective.insert(key, value);
+        }
+        TopicFacts { partitions: topic.partitions.len(), config }
     }
 }
 
@@ -84,12 +119,16 @@ pub(super) async fn observe(
     let topics = source.admin.topics().await.context(OLD)?;
     let has_begun = Box::pin(find_taken(&mut target, &topics, settings, findings)).await.context(NEW)?;
     let old = Box::pin(observe_old(&mut source, &topics, settings, findings)).await.context(OLD)?;
-    let new = Box::pin(observe_new(state, arguments, &mut target)).await.context(NEW)?;
+    let mut new = Box::pin(observe_new(state, arguments, &mut target)).await.context(NEW)?;
+    if has_begun {
+        new.moved = Box::pin(find_moved(&mut target, &old)).await.context(NEW)?;
+    }
     let has_schemas = old.skipped_topics.iter().any(|name| source::selects_schemas(settings, name));
-    let new_registry = arguments.registry.access(state, &arguments.target, None)?;
-    let registries = match (RegistryAccess::read(&old.properties)?, new_registry) {
+    let old_registry = RegistryAccess::read(&old.properties)?;
+    let new_registry = old_registry.as_ref().map(|_| arguments.registry.find(state, &arguments.target, None));
+    let registries = match (old_registry, new_registry.transpose()?.flatten()) {
         (Some(from), Some(to)) => {
-            Box::pin(compare_schemas(&from, &to, findings)).await?;
+            Box::pin(compare_schemas(&from, &to, &subjects_of(old.topics.keys()), findings)).await?;
             Some([from, to])
         }
         (None, _) if !has_schemas => {
@@ -132,6 +171,37 @@ async fn find_taken(target: &mut Admin, old: &[Topic], settings: &Settings, find
     Ok(false)
 }
 
+/// Returns the copies that no longer import.
+async fn find_moved(target: &mut Admin, old: &OldCluster) -> Result<BTreeMap<String, TopicFacts>> {
+    let mut copies = target.topics().await?;
+    copies.retain(|topic| old.topics.contains_key(&topic.name));
+    let (mut moved, refused) = describe(target, &Vec::from_iter(&copies)).await?;
+    if let Some((name, error)) = refused.into_iter().next() {
+        return Err(error).with_context(|| format!("read the settings of topic {name}"));
+    }
+    moved.retain(|_, copy| copy.config.effective.get(IMPORT_KEY).is_none_or(|value| value != "true"));
+    Ok(moved)
+}
+
+/// Returns the facts of the topics that still exist, and the errors of those whose settings cannot be read.
+async fn describe(
+    admin: &mut Admin,
+    topics: &[&Topic],
+) -> Result<(BTreeMap<String, TopicFacts>, BTreeMap<String, ClientError>)> {
+    let (mut described, mut refused) = (BTreeMap::new(), BTreeMap::new());
+    for topics in topics.chunks(TOPICS_PER_REQUEST) {
+        let mut answers = admin.topic_configs(&Vec::from_iter(topics.iter().map(|topic| topic.name.as_str()))).await?;
+        for topic in topics {
+            match answers.remove(&topic.name) {
+                Some(Ok(entries)) => drop(described.insert(topic.name.clone(), TopicFacts::new(topic, entries))),
+                Some(Err(error)) if !error.is_unknown_topic() => drop(refused.insert(topic.name.clone(), error)),
+                _ => {}
+            }
+        }
+    }
+    Ok((described, refused))
+}
+
 async fn observe_old(
     source: &mut source::Source,
     all: &[Topic],
@@ -141,19 +211,10 @@ async fn observe_old(
     let admin = &mut source.admin;
     let (moving, skipped): (Vec<&Topic>, Vec<&Topic>) =
         all.iter().partition(|topic| settings.mirrored_name(&topic.name).is_some());
-    let names: Vec<&str> = moving.iter().map(|topic| topic.name.as_str()).collect();
-    let mut topics = BTreeMap::new();
-    for names in names.chunks(TOPICS_PER_REQUEST) {
-        for (name, answer) in admin.topic_configs(names).await? {
-            match answer {
-                Ok(config) => drop(topics.insert(name, config)),
-                Err(error) if error.is_unknown_topic() => {}
-                Err(error) => findings.obstacle(
-                    format!("topic {name}"),
-                    format!("its settings cannot be read ({error}); the login needs DescribeConfigs"),
-                ),
-            }
-        }
+    let (topics, refused) = describe(admin, &moving).await?;
+    for (name, error) in refused {
+        let detail = format!("its settings cannot be read ({error}); the login needs DescribeConfigs");
+        findings.obstacle(format!("topic {name}"), detail);
     }
     let (groups, skipped_groups): (BTreeMap<_, _>, BTreeMap<_, _>) =
         admin.groups().await?.into_iter().partition(|(id, _)| settings.groups.selects(id));
@@ -166,11 +227,14 @@ async fn observe_old(
             BTreeMap::new()
         }
     };
+    let (address, broker) = Box::pin(describe_broker(admin)).await?;
     let partitions = moving.iter().flat_map(|topic| &topic.partitions);
     Ok(OldCluster {
         properties: source.properties.iter().collect(),
+        address,
+        listeners: listener_names(&broker),
         rights: Box::pin(rights::read(admin)).await?,
-        bytes: Box::pin(size(admin, &names.into_iter().collect())).await,
+        bytes: Box::pin(size(admin, &topics.keys().map(String::as_str).collect())).await,
         topics,
         skipped_topics: skipped.iter().filter(|topic| !topic.is_internal).map(|topic| topic.name.clone()).collect(),
         groups,
@@ -180,15 +244,23 @@ async fn observe_old(
     })
 }
 
-/// Returns a setting of one broker, or `None` if it does not tell, as is usual for hosted clusters.
-async fn broker_setting(admin: &mut Admin, key: &str) -> Result<Option<String>> {
+/// Returns the address and the settings of one broker. Hosted clusters often hide some settings, or all.
+async fn describe_broker(admin: &mut Admin) -> Result<(String, Config)> {
     let id = admin.discover_brokers().await?.pop_first().context("no broker is running")?;
     let mut broker = admin.at_broker(id).await?;
-    match broker.broker_config(id, [key]).await {
-        Ok(mut settings) => Ok(settings.remove(key).and_then(|setting| setting.value)),
-        Err(error) if error.is_retriable() => Err(error.into()),
-        Err(_) => Ok(None),
-    }
+    let settings = match broker.whole_broker_config(id).await {
+        Err(error) if error.is_retriable() => return Err(error.into()),
+        settings => settings.unwrap_or_default(),
+    };
+    let values = settings.into_iter().filter_map(|(key, setting)| Some((key, setting.value?)));
+    Ok((broker.endpoint().0.concat(), values.collect()))
+}
+
+/// Returns the names of the listeners in a broker's settings.
+pub(super) fn listener_names(broker: &Config) -> BTreeSet<String> {
+    let lists = ["listeners", "advertised.listeners"].into_iter().filter_map(|key| broker.get(key));
+    let listeners = lists.flat_map(|list| list.split(','));
+    listeners.filter_map(|one| Some(one.split_once("://")?.0.trim().to_ascii_uppercase())).collect()
 }
 
 /// Adds up the largest replica of each partition of some topics.
@@ -207,26 +279,32 @@ async fn size(admin: &mut Admin, topics: &BTreeSet<&str>) -> Option<u64> {
 }
 
 async fn observe_new(state: &Path, arguments: &Arguments, admin: &mut Admin) -> Result<NewCluster> {
-    let (kafka, mut properties) = if arguments.target.is_explicit() {
+    let (kafka, mut properties, lacks_topic_operator) = if arguments.target.is_explicit() {
         let kafka = arguments.target.route()?.map_or("my-cluster".to_owned(), |route| route.kafka);
-        (kafka, arguments.target.client_properties(state)?)
+        (kafka, arguments.target.client_properties(state)?, false)
     } else {
         // This command uses the operator's listener, which is closed to the mirror.
         let view = clusters::view(state)?;
         let kafka = arguments.target.named(&view)?.pop().context("no local cluster is running")?;
-        (kafka.name().to_owned(), listener_properties(kafka.name(), kafka.spec.json())?)
+        let spec = kafka.spec.json();
+        let lacks_topic_operator = spec["entityOperator"]["topicOperator"].is_null();
+        (kafka.name().to_owned(), listener_properties(kafka.name(), spec)?, lacks_topic_operator)
     };
     if let Some(address) = &arguments.target_address {
         properties.set("bootstrap.servers", address);
     }
-    let default_replicas = Box::pin(broker_setting(admin, "default.replication.factor")).await?;
+    let (_, broker) = Box::pin(describe_broker(admin)).await?;
+    let keys = catalogue::topic_keys().filter(|_| !broker.is_empty());
     Ok(NewCluster {
         kafka: arguments.kafka.clone().unwrap_or(kafka),
         properties,
         user: admin.endpoint().1.login.as_ref().map(|login| login.user.clone()),
         rights: Box::pin(rights::read(admin)).await?,
         broker_count: admin.registered_brokers().await?.len(),
-        default_replicas: default_replicas.and_then(|text| text.parse().ok()).unwrap_or(1),
+        default_replicas: broker.get("default.replication.factor").and_then(|text| text.parse().ok()).unwrap_or(1),
+        topic_defaults: keys.filter_map(|key| Some((key.name.to_owned(), inherited(key.name, &broker)?))).collect(),
+        moved: BTreeMap::new(),
+        lacks_topic_operator,
     })
 }
 
@@ -253,16 +331,22 @@ pub(super) fn listener_properties(kafka: &str, spec: &Value) -> Result<Propertie
     Ok(properties)
 }
 
-async fn compare_schemas(from: &RegistryAccess, to: &RegistryAccess, findings: &mut Findings) -> Result<()> {
+async fn compare_schemas(
+    from: &RegistryAccess,
+    to: &RegistryAccess,
+    unlisted: &[String],
+    findings: &mut Findings,
+) -> Result<()> {
     // The mirror makes the new registry read-only.
     ensure!(from.url != to.url, "the old and the new registry have the same URL; name the new one with --registry");
-    let old = Box::pin(from.open()?.read(&[])).await.map_err(anyhow::Error::msg).context("read the old registry")?;
+    let old =
+        Box::pin(from.open()?.read(unlisted)).await.map_err(anyhow::Error::msg).context("read the old registry")?;
     let new = Box::pin(to.open()?.read(&[])).await.map_err(anyhow::Error::msg).context("read the new registry")?;
-    for conflict in old.compare(&new).conflicts {
-        findings.obstacle("schemas", conflict);
+    for obstacle in old.compare(&new).conflicts.into_iter().chain(losses::encryption(&old)) {
+        findings.obstacle("schemas", obstacle);
     }
     let detail = "the new registry is read-only until `ottla migrate release --finish`, so register in the old one";
     findings.note("schemas", "aliases cannot be listed, so only those named TOPIC-key or TOPIC-value move");
-    findings.note("schemas", format!("{} will move; {detail}", count(old.versions(), "version")));
+    findings.note("schemas", format!("{} will move to {}; {detail}", count(old.versions(), "version"), to.url));
     Ok(())
 }

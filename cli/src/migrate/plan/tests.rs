@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use clap::FromArgMatches;
 use ottla_client::admin::quotas::user_entity;
 use ottla_client::authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
-use ottla_client::{ConfigEntry, ConfigSource};
 use ottla_config::Properties;
 use ottla_local::manifests::{self, Level, Sources};
 use ottla_mirror::rights::{Acls, Rights};
+use ottla_mirroring::Config;
+use ottla_mirroring::arrival::TopicConfig;
 
-use super::survey::{NewCluster, OldCluster, listener_properties};
+use super::survey::{NewCluster, OldCluster, TopicFacts, listener_names, listener_properties};
 use super::*;
 use crate::migrate::source::RegistryAccess;
 
@@ -31,8 +32,10 @@ fn both(old_login: &str) -> Survey {
     };
     let old = OldCluster {
         properties: Properties::parse(&format!("bootstrap.servers=old:9092\n{old_login}")).unwrap(),
+        address: "old-1:9092".to_owned(),
+        listeners: BTreeSet::new(),
         rights: rights.clone(),
-        topics: BTreeMap::from([("orders".to_owned(), BTreeMap::new())]),
+        topics: BTreeMap::from([("orders".to_owned(), topic("", ""))]),
         skipped_topics: BTreeSet::new(),
         groups: BTreeMap::new(),
         skipped_groups: BTreeSet::new(),
@@ -40,10 +43,29 @@ fn both(old_login: &str) -> Survey {
         bytes: Some(1 << 30),
         passwords: BTreeMap::new(),
     };
-    let properties = listener("tls");
-    let new =
-        NewCluster { kafka: "shop".to_owned(), properties, user: None, rights, broker_count: 5, default_replicas: 1 };
+    let new = NewCluster {
+        kafka: "shop".to_owned(),
+        properties: listener("tls"),
+        user: None,
+        rights,
+        broker_count: 5,
+        default_replicas: 1,
+        topic_defaults: config("min.insync.replicas=2 retention.ms=7 segment.ms=7"),
+        moved: BTreeMap::new(),
+        lacks_topic_operator: false,
+    };
     Survey { has_begun: false, old, new, registries: None }
+}
+
+/// Parses words of `key=value`.
+fn config(words: &str) -> Config {
+    let entries = words.split(' ').filter_map(|word| word.split_once('='));
+    entries.map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+}
+
+fn topic(inherited: &str, own: &str) -> TopicFacts {
+    let config = TopicConfig { effective: config(&format!("{inherited} {own}")), overrides: config(own) };
+    TopicFacts { partitions: 3, config }
 }
 
 fn listener(login: &str) -> Properties {
@@ -67,17 +89,21 @@ fn acls(permission: Permission, operation: Operation, users: &str) -> Acls {
     Acls::Rules(users.split(' ').map(rule).collect())
 }
 
-fn planned(survey: &Survey, options: &str) -> (Vec<Value>, Findings) {
+fn arguments(options: &str) -> Arguments {
     let words = ["plan", "--from", "unread"].into_iter().chain(options.split_whitespace());
     let matches = Arguments::augment_args(clap::Command::new("plan")).try_get_matches_from(words).unwrap();
-    let arguments = Arguments::from_arg_matches(&matches).unwrap();
+    Arguments::from_arg_matches(&matches).unwrap()
+}
+
+fn planned(survey: &Survey, options: &str) -> (Vec<Value>, Findings) {
+    let arguments = arguments(options);
     let mut findings = Findings::default();
     let resources = plan(&arguments, &mirror::settings(&arguments).unwrap(), survey, &mut findings);
     (resources, findings)
 }
 
 fn text(findings: &Findings, wanted: Kind) -> String {
-    let rows = findings.0.iter().filter(|(kind, ..)| *kind == wanted);
+    let rows = findings.rows.iter().filter(|(kind, ..)| *kind == wanted);
     rows.map(|(_, subject, detail)| format!("{subject}: {detail}")).collect::<Vec<_>>().join("\n")
 }
 
@@ -205,9 +231,8 @@ fn a_denial_for_everyone_needs_a_mirror_that_is_a_super_user() {
 #[test]
 fn copies_keep_their_replicas_and_settings_that_stay_behind_are_named() {
     let mut survey = both("");
-    let entries = [("redpanda.remote.write", "true"), ("message.format.version", "0.10.2-IV0")];
-    let entry = |value: &str| ConfigEntry { value: Some(value.to_owned()), source: ConfigSource::Topic };
-    survey.old.topics.insert("logs".to_owned(), entries.map(|(key, value)| (key.to_owned(), entry(value))).into());
+    let logs = topic("", "redpanda.remote.write=true message.format.version=0.10.2-IV0");
+    survey.old.topics.insert("logs".to_owned(), logs);
     let (resources, findings) = planned(&survey, "");
     assert_eq!(resources[0]["spec"]["mirrors"][0]["sourceConnector"]["config"]["replication.factor"], "3");
     let notes = text(&findings, Kind::Note);
@@ -226,7 +251,7 @@ fn old_clients_are_found_in_the_metrics() {
     ] {
         let mut findings = Findings::default();
         clients::inspect(page, &mut findings);
-        assert_eq!(findings.0.first().map(|(kind, ..)| *kind), expected, "{page}");
+        assert_eq!(findings.rows.first().map(|(kind, ..)| *kind), expected, "{page}");
     }
 }
 
@@ -241,4 +266,107 @@ fn a_restricted_user_does_not_become_a_super_user() {
     check(&survey, "", "");
     survey.old.rights.acls = acls(Permission::Deny, Operation::Write, "ada");
     check(&survey, "--no-users", "give it another login");
+}
+
+#[test]
+fn iam_is_judged_by_the_cluster_and_not_by_the_login() {
+    const MSK: &str = "b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com:9096";
+    for (address, broker, words) in [
+        (MSK, "", "do not show their listeners"),
+        ("b-1.shop.abc123.c2.kafka.cn-north-1.amazonaws.com.cn:9096", "", "do not show their listeners"),
+        (MSK, "listeners=CLIENT_SASL_SCRAM://:9096,CLIENT_IAM://:9098", "the listener CLIENT_IAM"),
+        ("own.example:9001", "advertised.listeners=CLIENT_IAM_PUBLIC://a:9198", "the listener CLIENT_IAM_PUBLIC"),
+        (MSK, "listeners=CLIENT_SASL_SCRAM://:9096,REPLICATION://:9093", ""),
+        ("kafka-1.elb.eu-west-1.amazonaws.com:9096", "", ""),
+    ] {
+        let mut survey = both("security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512");
+        (survey.old.address, survey.old.listeners) = (address.to_owned(), listener_names(&config(broker)));
+        check(&survey, "", words);
+        check(&survey, "--without-rights --fence", words);
+        check(&survey, "--without-rights", "");
+        check(&survey, "--fence --no-iam-clients", "");
+    }
+    check(&both(&format!("bootstrap.servers=a:1,{MSK}")), "--without-rights --fence", "leave out --fence");
+    check(&both(IAM), "--without-rights --fence --no-iam-clients", "logs in with IAM");
+}
+
+#[test]
+fn the_groups_of_confluent_stay_behind() {
+    let settings = mirror::settings(&arguments("")).unwrap();
+    let ids = ["_confluent-controlcenter-7-9-0-1", "ConfluentTelemetryReporterSampler--42", "confluent-fans"];
+    assert_eq!(ids.map(|id| settings.groups.selects(id)), [false, false, true]);
+}
+
+#[test]
+fn a_kafka_topic_has_the_settings_of_the_copy_and_manages_it_only_once_it_has_moved() {
+    let mut survey = both("");
+    let inherited = "retention.ms=7 segment.ms=7 delete.retention.ms=-1 min.insync.replicas=1 compression.type=lz4";
+    survey.old.topics.insert("orders".to_owned(), topic(inherited, "cleanup.policy=compact flush.bytes=1"));
+    let before = planned(&survey, "").0.pop().unwrap();
+    assert_eq!(before["metadata"]["annotations"], json!({"strimzi.io/managed": "false"}));
+    let kept = "retention.ms=7 delete.retention.ms=9223372036854775807 compression.type=lz4 cleanup.policy=compact";
+    assert_eq!(before["spec"], json!({"partitions": 3, "config": config(kept)}));
+
+    let copy = topic("segment.ms=7", "retention.ms=99 ottla.hold=fence leader.replication.throttled.replicas=*");
+    survey.new.moved.insert("orders".to_owned(), TopicFacts { partitions: 4, ..copy });
+    let after = planned(&survey, "").0.pop().unwrap();
+    assert_eq!(after["metadata"], json!({"name": "orders", "labels": {"strimzi.io/cluster": "shop"}}));
+    assert_eq!(after["spec"], json!({"partitions": 4, "config": {"retention.ms": "99"}}));
+    assert!(planned(&survey, "--no-kafka-topics").0.iter().all(|one| one["kind"] != "KafkaTopic"));
+}
+
+#[test]
+fn every_topic_gets_a_kafka_topic_with_a_valid_name_of_its_own() {
+    let mut survey = both("");
+    let long = "X".repeat(249);
+    let names = ["a-b", "a_b", "A_b", "a..b", "a.-b", "_", "-a", "a.b", long.as_str()];
+    survey.old.topics = names.iter().map(|name| ((*name).to_owned(), topic("", ""))).collect();
+    let form = regex_lite::Regex::new(r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$").unwrap();
+    let mut topics = BTreeMap::new();
+    for one in planned(&survey, "").0.iter().filter(|one| one["kind"] == "KafkaTopic") {
+        let name = one["metadata"]["name"].as_str().unwrap();
+        assert!(form.is_match(name) && name.len() <= 253, "{name}");
+        topics.insert(name.to_owned(), one["spec"]["topicName"].as_str().unwrap_or(name).to_owned());
+    }
+    assert_eq!(BTreeSet::from_iter(topics.values().map(String::as_str)), BTreeSet::from(names));
+}
+
+#[test]
+fn every_copy_with_a_weaker_guarantee_is_named() {
+    let mut survey = both("");
+    for name in ["a", "b", "c", "d", "e", "f"] {
+        survey.old.topics.insert(name.to_owned(), topic("", "min.insync.replicas=1"));
+    }
+    survey.old.topics.insert("inherits".to_owned(), topic("min.insync.replicas=1", ""));
+    survey.old.topics.insert("synced".to_owned(), topic("write.caching=false segment.ms=-1 flush.bytes=1", ""));
+    let notes = |survey: &Survey| text(&planned(survey, "--no-kafka-topics").1, Kind::Note) + "\n";
+    for words in [
+        "min.insync.replicas: will be 1, which is weaker than the new cluster's default of 2; this affects a, b, c, d, e, f\n",
+        "ottla.journal.bytes; this affects synced\n",
+        "segment.ms: is not copied",
+    ] {
+        assert!(notes(&survey).contains(words), "{words}: {}", notes(&survey));
+    }
+    survey.new.topic_defaults.extend(config("flush.messages=1"));
+    assert!(!notes(&survey).contains("write.caching") && !notes(&survey).contains("flush.bytes"));
+}
+
+#[test]
+fn an_outline_of_a_secret_is_refused_until_it_is_filled_in() {
+    let mut survey = both("security.protocol=SSL\nssl.keystore.key=k");
+    survey.old.passwords = ["ada", "007"].map(|name| (name.to_owned(), BTreeSet::new())).into();
+    let lines = secrets::outline(&planned(&survey, "").1.secrets);
+    assert!(lines.iter().all(|line| line.starts_with('#')), "{lines:#?}");
+    let outline = Vec::from_iter(lines.iter().filter_map(|line| line.strip_prefix("# "))).join("\n");
+    let filled = regex_lite::Regex::new(r"\[.*\]").unwrap().replace_all(&outline, "value").into_owned();
+    let folder = tempfile::tempdir().unwrap();
+    for (yaml, is_valid) in [(&outline, false), (&filled, true)] {
+        let file = folder.path().join("secrets.yaml");
+        std::fs::write(&file, yaml).unwrap();
+        let read = manifests::survey(&Sources::new(&[file], None));
+        let remarks = ottla_local::check::check(&read, &ottla_plan::Settings::default()).unwrap().remarks;
+        assert_eq!(remarks.iter().all(|remark| remark.level != Level::Error), is_valid, "{yaml}{remarks:#?}");
+    }
+    let entries = Vec::from_iter(ottla_yaml::values(&filled).unwrap().iter().map(|one| one["stringData"].clone()));
+    assert_eq!(entries, [json!({"user.crt": "value", "user.key": "value"}), json!({"007": "value", "ada": "value"})]);
 }

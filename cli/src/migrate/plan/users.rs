@@ -16,7 +16,7 @@ use ottla_model::users::{IGNORED_USERS, name_of};
 use serde_json::{Value, json};
 
 use super::survey::{OldCluster, Survey};
-use super::{Arguments, Findings, Kind, mirror, rights};
+use super::{Arguments, Findings, mirror, rights};
 
 const REMEDY: &str = "change that on the old cluster, or add --no-users";
 
@@ -49,7 +49,7 @@ pub(super) fn render(arguments: &Arguments, survey: &Survey, findings: &mut Find
             let secret = format!("{}-passwords", arguments.name);
             let password = json!({"valueFrom": {"secretKeyRef": {"name": secret, "key": name}}});
             spec["authentication"] = json!({"type": "scram-sha-512", "password": password});
-            findings.add(Kind::Secret, secret, format!("needs the entry {name}: that user's password"));
+            findings.secret(&secret, name, "that user's password");
         }
         if specs.insert(name.to_owned(), spec).is_some() {
             findings.obstacle(principal, format!("would share the KafkaUser {name} with another principal; {REMEDY}"));

@@ -7,6 +7,7 @@ use ottla_client::authorization::Permission;
 use ottla_mirror::rights::{Acls, Rights, describe, extra_permissions, openness, read};
 
 use super::{Comparison, Findings};
+use crate::migrate::losses::{ROLE, roles};
 
 /// Reports missing rules and quotas, and anything by which the new cluster allows more.
 pub(super) async fn compare(comparison: &mut Comparison) -> Result<()> {
@@ -50,6 +51,9 @@ fn compare_acls(old: &Rights, new: &Rights, findings: &mut Findings) -> Result<(
         (Acls::Rules(expected), Acls::Rules(found)) => {
             for rule in expected.difference(found) {
                 findings.differs("acl", &rule.principal, format!("the new cluster lacks: {}", describe(rule)));
+            }
+            for principal in roles(expected) {
+                findings.differs("acl", principal, ROLE);
             }
             for rule in found.difference(expected).filter(|rule| rule.permission == Permission::Deny) {
                 findings.note("acl", &rule.principal, format!("only the new cluster has: {}", describe(rule)));

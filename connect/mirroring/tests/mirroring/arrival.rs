@@ -61,6 +61,12 @@ fn a_setting_of_a_topic_is_either_carried_or_named() {
 }
 
 #[test]
+fn tombstones_that_never_expire_get_the_longest_retention() {
+    let source = TopicConfig { effective: words("delete.retention.ms=-1"), overrides: Config::new() };
+    assert_eq!(plan_overrides(&migration(""), &source, None).values, words("delete.retention.ms=9223372036854775807"));
+}
+
+#[test]
 fn the_old_limit_for_timestamps_applies_where_no_new_one_does() {
     let limits = |text: &str| words(&text.replace('@', "message.timestamp.").replace('=', ".max.ms="));
     for (source, copy) in [
@@ -89,8 +95,8 @@ fn a_copy_inherits_a_value_only_if_its_source_inherits_the_same() {
 
 #[test]
 fn neither_a_default_nor_a_seal_of_the_source_weakens_a_copy() {
-    const WEAK: &str = "min.insync.replicas=1 unclean.leader.election.enable=true";
-    const SAFE: &str = "min.insync.replicas=2 unclean.leader.election.enable=false";
+    const WEAK: &str = "min.insync.replicas=1 unclean.leader.election.enable=true flush.messages=10 flush.ms=10";
+    const SAFE: &str = "min.insync.replicas=2 unclean.leader.election.enable=false flush.messages=1 flush.ms=9";
     let topic = |effective, own| TopicConfig { effective: words(effective), overrides: words(own) };
     for (source, copy, set) in [
         (topic(WEAK, ""), SAFE, ""),

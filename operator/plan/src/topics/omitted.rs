@@ -142,7 +142,7 @@ fn amount(text: &str) -> Option<f64> {
 
 /// Returns the value that a topic gets from a broker. The synonyms in a topic's own description would not do, because they
 /// lack `log.retention.hours`.
-pub(crate) fn inherited(key: &str, of_broker: &BTreeMap<String, String>) -> Option<String> {
+pub fn inherited(key: &str, of_broker: &BTreeMap<String, String>) -> Option<String> {
     let row = catalogue::topic_key(key)?;
     if row.broker_synonyms.is_empty() {
         return of_broker.get(key).cloned().or(row.default.text().map(str::to_owned));

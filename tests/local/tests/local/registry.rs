@@ -57,8 +57,13 @@ fn a_registry_beside_logins_refuses_strangers_and_takes_the_schemas_of_a_migrati
     local.said(&["topics", "create", "orders", "--cluster", "old"]).unwrap();
     let (file, brokers) = (local.state().join("old.properties"), old["bootstrapServers"].as_str().unwrap());
     std::fs::write(&file, format!("bootstrap.servers={brokers}\nschema.registry.url={old_url}")).unwrap();
-    let plan = ["migrate", "plan", "--cluster", "new", "--from", file.to_str().unwrap(), "--registry", new_url];
-    local.write("migration.yaml", &local.said(&plan).unwrap()).unwrap();
+    let plan = ["migrate", "plan", "--cluster", "new", "--from", file.to_str().unwrap()];
+    let manifests = local.said(&plan).unwrap();
+    for registry in ["new", new_url] {
+        assert_eq!(local.said(&[&plan[..], &["--registry", registry]].concat()).unwrap(), manifests);
+    }
+    assert!(!manifests.contains("KafkaTopic"), "the Kafka has no topicOperator");
+    local.write("migration.yaml", &manifests).unwrap();
     let has_arrived =
         || Ok(local.said(&["schemas", "list", "--registry", "new"])?.contains("orders-value").then_some(()));
     wait("the schema has arrived", has_arrived).unwrap_or_else(|error| panic!("{error:#}\n{}", local.diagnosis()));
