@@ -168,7 +168,28 @@ async fn build(
         *bytes =
             Some(encoding.await.unwrap_or_else(|error| Err(error.to_string())).map_err(|rule| unfit(field, &rule))?);
     }
+    if record.partition.is_none() && 1 < count {
+        record.partition = partition_of_key(draft, reader, &record).await?;
+    }
     Ok((record, schemas))
+}
+
+/// Returns the original's partition for a record with its key. Producers hash keys in different ways, so a tombstone
+/// that is placed by its hash may miss its key.
+async fn partition_of_key(draft: &Draft, reader: &mut Reader, record: &NewRecord) -> Result<Option<i32>, Problem> {
+    let Some(key) = record.key.clone() else { return Ok(None) };
+    // The comparison would let a visitor guess a masked key.
+    if let Some((partition, offset)) = draft.like.filter(|_| reader.source.masks.is_empty()) {
+        let job = Job::new(Filter::all(), move |found| Ok(found.record.key == Some(&key[..])));
+        if open::read_exactly(reader, (partition, offset.0), &job).await? {
+            return Ok(Some(partition));
+        }
+    }
+    if record.value.is_none() {
+        let remedy = "Search for the key, and give the partition of its messages.";
+        return Err(Problem::invalid("partition", "must be given for a tombstone", &draft.partition, remedy));
+    }
+    Ok(None)
 }
 
 async fn find_schema(draft: &Draft, reader: &mut Reader, side: Side) -> Result<(Arc<Resolved>, Naming), Problem> {
