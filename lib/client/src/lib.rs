@@ -70,7 +70,7 @@ pub use ottla_vocabulary::{
 };
 pub use ottla_wire::ErrorCode;
 // The crates whose types appear in the API, so that a user needs no dependency on them.
-pub use producer::partitioner::partition_for_key;
+pub use producer::partitioner::{Partitioning, partition_for_key};
 pub use producer::shared::{BufferFull, Outcome, Receipt, SharedProducer};
 pub use producer::{Acks, Producer, ProducerSettings, Written};
 pub use record::{Header, NewRecord, Record};

@@ -29,7 +29,7 @@ use crate::metadata::Missing;
 use crate::record::NewRecord;
 use crate::transaction::TransactionProtocol;
 use delivery::Delivery;
-use partitioner::Partitioner;
+use partitioner::{Partitioner, Partitioning};
 
 /// The settings of a [`Producer`].
 #[derive(Clone, Debug)]
@@ -110,6 +110,11 @@ impl Producer {
         let identity = new_identity(&mut leaders, settings.delivery_max).await?;
         let partitioner = Partitioner::new(identity.id.0 as usize);
         Ok(Producer { settings, leaders, partitioner, identity: Some(identity) })
+    }
+
+    /// Chooses how keys lead to partitions. The default is that of Java's producer.
+    pub fn set_partitioning(&mut self, partitioning: Partitioning) {
+        self.partitioner.partitioning = partitioning;
     }
 
     /// Sends records to a topic and waits until all are acknowledged. Returns the partition and offset of each record.

@@ -28,7 +28,7 @@ use crate::group::Membership;
 use crate::leaders::Leaders;
 use crate::metadata::Missing;
 use crate::producer::delivery::Delivery;
-use crate::producer::partitioner::Partitioner;
+use crate::producer::partitioner::{Partitioner, Partitioning};
 use crate::producer::{Identity, ProducerSettings, Written, choose_partitions};
 use crate::record::NewRecord;
 pub use exclusive::ExclusiveProducer;
@@ -120,6 +120,11 @@ impl TransactionalProducer {
         let partitioner = Partitioner::new(identity.id.0 as usize);
         let (settings, state, added) = (settings.producer, State::Idle, BTreeSet::new());
         Ok(TransactionalProducer { settings, leaders, partitioner, requests, identity, state, added })
+    }
+
+    /// Chooses how keys lead to partitions. The default is that of Java's producer.
+    pub fn set_partitioning(&mut self, partitioning: Partitioning) {
+        self.partitioner.partitioning = partitioning;
     }
 
     /// Returns the protocol that this producer uses.

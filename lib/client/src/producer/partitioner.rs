@@ -1,6 +1,6 @@
 //! Chooses the partition of a record that does not name one.
 //!
-//! Keys are hashed like in Java's default partitioner, so that each key stays in one partition across client libraries.
+//! Keys are hashed as by one of the common client libraries, so that each key stays in the partition where they put it.
 //! Records without a key stick to one partition until they fill a batch, because spreading them individually would make
 //! many small batches.
 
@@ -9,9 +9,48 @@ use ottla_vocabulary::NodeId;
 use crate::metadata::Partitions;
 use crate::record::NewRecord;
 
+/// The way from a key to a partition. The names are those of librdkafka's setting `partitioner`: with `Random`, records
+/// without a key are spread over all partitions, and otherwise they count as having an empty key.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Partitioning {
+    /// MurmurHash2: the default of Java, franz-go, KafkaJS and kafka-python.
+    #[default]
+    Murmur2Random,
+    /// MurmurHash2.
+    Murmur2,
+    /// CRC-32: the default of librdkafka, which also spreads records with an empty key.
+    ConsistentRandom,
+    /// CRC-32.
+    Consistent,
+    /// FNV-1a: the default of Sarama.
+    Fnv1aRandom,
+    /// FNV-1a.
+    Fnv1a,
+    /// Keys do not count.
+    Random,
+}
+
+impl Partitioning {
+    /// Returns the partition of a key, or `None` if any will do. `partition_count` must not be 0.
+    pub fn partition(self, key: Option<&[u8]>, partition_count: usize) -> Option<i32> {
+        let (bytes, count) = (key.unwrap_or_default(), partition_count as u32);
+        match self {
+            Partitioning::Random => None,
+            Partitioning::Murmur2Random | Partitioning::Fnv1aRandom if key.is_none() => None,
+            Partitioning::ConsistentRandom if bytes.is_empty() => None,
+            Partitioning::Murmur2Random | Partitioning::Murmur2 => Some(partition_for_key(bytes, partition_count)),
+            Partitioning::ConsistentRandom | Partitioning::Consistent => {
+                Some((crc_fast::crc32_iso_hdlc(bytes) % count) as i32)
+            }
+            Partitioning::Fnv1aRandom | Partitioning::Fnv1a => Some((fnv1a(bytes).unsigned_abs() % count) as i32),
+        }
+    }
+}
+
 /// Chooses partitions, rotating among them for records without a key.
 #[derive(Debug)]
 pub(crate) struct Partitioner {
+    pub(crate) partitioning: Partitioning,
     turn: usize,
     /// The partition that records without a key go to now, and their bytes so far.
     batch: Option<(i32, usize)>,
@@ -20,7 +59,7 @@ pub(crate) struct Partitioner {
 impl Partitioner {
     /// Starts the rotation at `turn`, so that producers do not all fill the same partition first.
     pub(crate) fn new(turn: usize) -> Partitioner {
-        Partitioner { turn, batch: None }
+        Partitioner { partitioning: Partitioning::default(), turn, batch: None }
     }
 
     /// Returns the partition of a record. `partitions` must not be empty.
@@ -28,8 +67,8 @@ impl Partitioner {
         if let Some(partition) = record.partition {
             return partition;
         }
-        if let Some(key) = &record.key {
-            return partition_for_key(key, partitions.len());
+        if let Some(partition) = self.partitioning.partition(record.key.as_deref(), partitions.len()) {
+            return partition;
         }
         let record_bytes = record_bytes(record);
         let (partition, bytes) = match self.batch {
@@ -90,6 +129,11 @@ fn murmur2(bytes: &[u8]) -> i32 {
     hash ^= hash >> 13;
     hash = hash.wrapping_mul(M);
     (hash ^ hash >> 15) as i32
+}
+
+/// Computes the 32-bit FNV-1a, which Sarama takes as a signed number.
+fn fnv1a(bytes: &[u8]) -> i32 {
+    bytes.iter().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193)) as i32
 }
 
 #[cfg(test)]
