@@ -22,7 +22,8 @@ pub(crate) struct LazyAdmin {
 pub fn read_endpoint(config: &Config, client_id: &str) -> Result<Endpoint, SettingError> {
     if config.get("security.protocol").is_some_and(|protocol| protocol.trim().to_ascii_uppercase().ends_with("SSL")) {
         let mut keys = config.iter().filter(|(key, _)| key.starts_with("ssl."));
-        let unsupported = keys.find_map(|(key, value)| Some(SettingError::new(key, client::unsupported(key, value)?)));
+        let unsupported =
+            keys.find_map(|(key, value)| Some(SettingError::new(key, ottla_endpoint::unsupported(key, value)?)));
         if let Some(error) = unsupported {
             return Err(error);
         }
@@ -65,14 +66,25 @@ mod tests {
     }
 
     #[test]
+    fn the_choice_of_a_runtime_knows_the_versions_of_tls() {
+        for key in ["ssl.protocol", "ssl.enabled.protocols"] {
+            for value in ["TLS", "TLSv1.1", "TLSv1.2", "TLSv1.3", "TLSv1.3, TLSv1.2"] {
+                let is_read = ottla_endpoint::unsupported(key, value).is_none();
+                assert_eq!(client::unsupported(key, value).is_none(), is_read, "{key}={value}");
+            }
+        }
+    }
+
+    #[test]
     fn a_setting_that_needs_java_is_named() {
         for (entry, expected) in [
-            (("ssl.truststore.type", "BKS"), "ssl.truststore.type: the native mirror"),
+            (("ssl.truststore.type", "BKS"), "ssl.*: ssl.truststore.type: must be PEM"),
             (("ssl.truststore.location", "/missing.jks"), "ssl.*: ssl.truststore.location=/missing.jks: the file"),
-            (("ssl.cipher.suites", "X"), "ssl.cipher.suites: the native mirror"),
+            (("ssl.cipher.suites", "X"), "ssl.cipher.suites: is not supported"),
             (("bootstrap.servers", " "), "bootstrap.servers: must list"),
         ] {
-            let entries = [("bootstrap.servers", "a:1"), ("security.protocol", "SSL"), entry];
+            let store = ("ssl.truststore.location", "/missing.jks");
+            let entries = [("security.protocol", "SSL"), ("bootstrap.servers", "a:1"), store, entry];
             let config = entries.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
             let error = read_endpoint(&config, "mirror").unwrap_err().to_string();
             assert!(error.starts_with(expected), "{error}");

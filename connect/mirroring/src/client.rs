@@ -217,7 +217,8 @@ pub fn unsupported(key: &str, value: &str) -> Option<&'static str> {
         "ssl.endpoint.identification.algorithm" => {
             only(&["https", "HTTPS"], "the native mirror always verifies host names")
         }
-        "ssl.protocol" => only(&["TLS", "TLSv1.3"], "the native mirror always offers TLS 1.2 and 1.3"),
+        "ssl.protocol" => only(&["TLS", "TLSv1.2", "TLSv1.3"], "the native mirror always offers TLS 1.2 and 1.3"),
+        "ssl.enabled.protocols" if list(value).any(|version| version == "TLSv1.2") => None,
         "sasl.mechanism" => only(
             &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", IAM],
             "the native mirror logs in only by PLAIN, SCRAM, OAUTHBEARER or AWS_MSK_IAM",

@@ -1,9 +1,12 @@
-//! Translates the connection properties of Java's Kafka clients into the settings of `ottla-client`.
+//! Reads the connection properties of Kafka clients into the settings of `ottla-client`. [`spellings`] turns the keys of
+//! other clients into Java's, [`check`] refuses those that would be ignored at a risk, and [`Endpoint`] reads the rest.
 //!
 //! It is a crate of its own, so that the client does not depend on the broker's configuration and on Java's store formats.
 
 mod oauth;
+pub mod spellings;
 mod stores;
+mod support;
 
 use std::time::Duration;
 
@@ -14,6 +17,7 @@ use ottla_config::jaas::LoginModule;
 use ottla_keystores::STORE_KEYS;
 
 pub use self::stores::tls;
+pub use self::support::{IDENTIFICATION, check, unread_address, unsupported};
 
 /// The default of Java's `request.timeout.ms`.
 const TIMEOUT: Duration = Duration::from_secs(30);
