@@ -1,8 +1,14 @@
-//! A broker's address, as people write it for Java's clients and for kcat.
+//! A broker's address, as people write it for Java's clients and for kcat, and the choice between those
+//! of an option and of a file.
 
 use std::convert::Infallible;
+use std::ffi::OsStr;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
+use clap::builder::{StringValueParser, TypedValueParser};
+use clap::parser::ValueSource;
+use clap::{Arg, Command, Error};
+use ottla_config::Properties;
 
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -10,6 +16,31 @@ pub(crate) struct Address {
     host_and_port: String,
     /// Set if a name such as `SASL_SSL://` stood before the host.
     expects_tls: bool,
+    /// Set if a variable gave the address, which the user may have forgotten.
+    is_inherited: bool,
+}
+
+/// Parses the values of an option that also reads a variable.
+#[derive(Clone)]
+pub(crate) struct Parser;
+
+impl TypedValueParser for Parser {
+    type Value = Address;
+
+    fn parse_ref(&self, command: &Command, option: Option<&Arg>, text: &OsStr) -> Result<Address, Error> {
+        let Ok(address) = Address::parse(&StringValueParser::new().parse_ref(command, option, text)?);
+        Ok(address)
+    }
+
+    fn parse_ref_(
+        &self,
+        command: &Command,
+        option: Option<&Arg>,
+        text: &OsStr,
+        source: ValueSource,
+    ) -> Result<Address, Error> {
+        Ok(Address { is_inherited: source == ValueSource::EnvVariable, ..self.parse_ref(command, option, text)? })
+    }
 }
 
 impl Address {
@@ -22,7 +53,7 @@ impl Address {
         let text = text.trim_end_matches('/');
         let lacks_port = !text.is_empty() && (text.ends_with(']') || !text.contains(':'));
         let host_and_port = if lacks_port { format!("{text}:9092") } else { text.to_owned() };
-        Ok(Address { host_and_port, expects_tls: names_tls(listener) })
+        Ok(Address { host_and_port, expects_tls: names_tls(listener), is_inherited: false })
     }
 
     /// Returns the host and the port for a connection with or without TLS.
@@ -40,8 +71,41 @@ impl Address {
     }
 }
 
+/// Returns the addresses of `--bootstrap-server`, or else those of the properties. Only an option that was typed for this
+/// command replaces the brokers of a file, and nothing replaces those of `-X`.
+///
+/// # Errors
+/// If the command might reach another cluster than the properties name.
+pub(crate) fn choose(option: &[Address], properties: &Properties, is_overridden: bool) -> Result<Vec<String>> {
+    let listed = properties.get("bootstrap.servers").unwrap_or_default();
+    let named: Vec<Address> = listed.split(',').filter(|one| !one.trim().is_empty()).flat_map(Address::parse).collect();
+    let hosts = |all: &[Address]| Vec::from_iter(all.iter().map(|one| one.host_and_port.clone()));
+    let (given, own) = (hosts(option), hosts(&named));
+    ensure!(
+        !is_overridden || given.is_empty() || given == own,
+        "-X names other brokers than --bootstrap-server\nhint: OTTLA_BOOTSTRAP_SERVER sets that option too"
+    );
+    if option.iter().all(|one| one.is_inherited) {
+        if let Some(key) = ottla_endpoint::unread_address(properties).filter(|_| own.is_empty()) {
+            bail!(
+                "bootstrap.servers must list at least one HOST:PORT, because the settings seem to name a cluster in {key:?}; \
+                 set it, or add --bootstrap-server"
+            );
+        }
+        ensure!(
+            own.is_empty() || given.is_empty() || given.iter().any(|host| own.contains(host)),
+            "the client's file names the brokers {}, but OTTLA_BOOTSTRAP_SERVER names {}; unset the variable, or choose with \
+             --bootstrap-server",
+            own.join(","),
+            given.join(",")
+        );
+    }
+    let has_tls = properties.get("security.protocol").is_some_and(names_tls);
+    if option.is_empty() { &named } else { option }.iter().map(|address| address.with(has_tls)).collect()
+}
+
 /// Returns whether a security protocol, or the name of a listener, stands for TLS.
-pub(crate) fn names_tls(protocol: &str) -> bool {
+fn names_tls(protocol: &str) -> bool {
     ["SSL", "SASL_SSL"].iter().any(|name| protocol.trim().eq_ignore_ascii_case(name))
 }
 

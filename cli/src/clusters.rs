@@ -22,7 +22,7 @@ use crate::contexts::route::{self, Route};
 use crate::contexts::{choice, store};
 use crate::overrides::{self, Override};
 use crate::print::one_line;
-use crate::{login, plugin};
+use crate::{habits, login, plugin};
 
 /// Reads the view of the clusters in a folder.
 ///
@@ -41,7 +41,7 @@ pub(crate) const HEADING: &str = "Cluster";
 pub(crate) struct Target {
     /// The bootstrap brokers [default: those of the cluster that `ottla up` runs here].
     #[arg(long, short, global = true, value_name = "HOST:PORT,…", value_delimiter = ',')]
-    #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING, value_parser = Address::parse)]
+    #[arg(env = "OTTLA_BOOTSTRAP_SERVER", help_heading = HEADING, value_parser = address::Parser)]
     #[arg(aliases = ["brokers", "bootstrap-servers"])]
     bootstrap_server: Vec<Address>,
     /// A cluster that `ottla contexts` has saved [default: that of OTTLA_CONTEXT, or the current one].
@@ -50,14 +50,17 @@ pub(crate) struct Target {
     /// The local cluster to use, if several are running.
     #[arg(long, global = true, value_name = "NAME", help_heading = HEADING, conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
-    /// A properties file with TLS and SASL settings, as used by Kafka's own tools.
+    /// A file with the brokers and the TLS and SASL settings of a Java client or of kcat.
     #[arg(long, global = true, value_name = "FILE", env = "OTTLA_COMMAND_CONFIG", help_heading = HEADING)]
-    #[arg(aliases = ["consumer.config", "producer.config"])]
+    #[arg(short_alias = 'F', aliases = ["consumer.config", "producer.config"])]
     command_config: Option<PathBuf>,
     /// A setting for TLS or SASL, with its name in Java, kcat or rpk. It overrides the file; may be repeated.
     #[arg(long = "command-property", short = 'X', global = true, value_name = "KEY=VALUE", help_heading = HEADING)]
     #[arg(aliases = ["consumer-property", "producer-property"], value_parser = overrides::Parser)]
     overrides: Vec<Override>,
+    /// Set for a line in kcat's syntax, which has kcat's defaults.
+    #[arg(long = "as-kcat", global = true, hide = true)]
+    pub(crate) is_kcat: bool,
 }
 
 impl Target {
@@ -69,12 +72,12 @@ impl Target {
     /// If the cluster is ambiguous or has no open listener, or the properties file is invalid.
     pub(crate) fn connection(&self, state: &Path, topic: &str) -> Result<(Vec<String>, Settings)> {
         let (properties, source) = self.properties()?;
-        let (named, settings) = login::read(properties, &source)?;
+        let (named, settings) = login::read(properties.clone(), &source)?;
         self.check_unambiguous(!named.is_empty())?;
         if let Some(route) = self.route()? {
             return route.connection(named, settings);
         }
-        let addresses = match self.addresses(named.iter().map(String::as_str), settings.tls.is_some())? {
+        let addresses = match self.addresses(&properties)? {
             addresses if !addresses.is_empty() => addresses,
             _ => {
                 let elsewhere =
@@ -144,8 +147,8 @@ impl Target {
                 (self.overridden(&properties)?, Some(format!("context {name}")))
             }
             None => {
-                let file = self.command_config.as_deref();
-                (login::load(file, &self.overrides)?, file.map(|file| file.display().to_string()))
+                let file = self.file();
+                (login::load(file.as_deref(), &self.overrides)?, file.map(|file| file.display().to_string()))
             }
         };
         let sources: Vec<String> = source.into_iter().chain(self.overrides.first().map(|_| "-X".to_owned())).collect();
@@ -154,27 +157,30 @@ impl Target {
 
     /// Returns the properties of a context without its route, and with `-X` laid over them.
     fn overridden(&self, properties: &Properties) -> Result<Properties> {
-        let mut properties = properties.iter().filter(|(key, _)| !key.starts_with(route::PREFIX)).collect();
-        overrides::apply(&self.overrides, &mut properties)?;
-        Ok(properties)
+        let properties = properties.iter().filter(|(key, _)| !key.starts_with(route::PREFIX)).collect();
+        overrides::apply(&self.overrides, &properties)
+    }
+
+    /// Returns the file of `--command-config`, or else the one that kcat would read for a line that chooses no cluster of ours.
+    fn file(&self) -> Option<PathBuf> {
+        match &self.command_config {
+            Some(path) if self.is_kcat && [Path::new("none"), Path::new("-")].contains(&path.as_path()) => None,
+            None if self.is_kcat && self.context.is_none() && !self.is_named() && !plugin::is_running() => {
+                habits::kcat::default_file().filter(|_| !choice::is_in_variable())
+            }
+            given => given.clone(),
+        }
     }
 
     fn names_cluster(&self) -> bool {
         !self.bootstrap_server.is_empty()
-            || self.command_config.is_some()
+            || self.file().is_some()
             || self.is_named()
             || self.overrides.iter().any(Override::is_address)
     }
 
-    /// Returns the addresses of `--bootstrap-server`, or else those that the properties have `named`.
-    fn addresses<'n>(&self, named: impl Iterator<Item = &'n str>, has_tls: bool) -> Result<Vec<String>> {
-        let named: Vec<Address> = named.filter(|one| !one.trim().is_empty()).flat_map(Address::parse).collect();
-        let chosen = if self.bootstrap_server.is_empty() { &named } else { &self.bootstrap_server };
-        ensure!(
-            *chosen == named || !self.overrides.iter().any(Override::is_address),
-            "-X names other brokers than --bootstrap-server\nhint: OTTLA_BOOTSTRAP_SERVER sets that option too"
-        );
-        chosen.iter().map(|address| address.with(has_tls)).collect()
+    fn addresses(&self, properties: &Properties) -> Result<Vec<String>> {
+        address::choose(&self.bootstrap_server, properties, self.overrides.iter().any(Override::is_address))
     }
 
     /// Fails if `--cluster` and an address may mean different clusters.
@@ -191,7 +197,7 @@ impl Target {
     /// Returns whether a cluster is chosen by its address, by client properties or by a context.
     pub(crate) fn is_explicit(&self) -> bool {
         let has_context = plugin::is_running() || self.context.is_some() || (choice::is_implied() && !self.is_named());
-        has_context || !self.bootstrap_server.is_empty() || self.command_config.is_some() || !self.overrides.is_empty()
+        has_context || !self.bootstrap_server.is_empty() || self.file().is_some() || !self.overrides.is_empty()
     }
 
     /// Returns the value of `--cluster`.
@@ -211,9 +217,7 @@ impl Target {
     pub(crate) fn client_properties(&self, state: &Path) -> Result<Properties> {
         let (mut properties, _) = self.properties()?;
         self.check_unambiguous(properties.contains("bootstrap.servers"))?;
-        let has_tls = properties.get("security.protocol").is_some_and(address::names_tls);
-        let mut addresses =
-            self.addresses(properties.get("bootstrap.servers").unwrap_or_default().split(','), has_tls)?;
+        let mut addresses = self.addresses(&properties)?;
         if addresses.is_empty() {
             addresses = self.connection(state, "")?.0;
         }

@@ -14,7 +14,7 @@ use std::io::{BufWriter, IsTerminal, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, ValueEnum};
 use indicatif::ProgressBar;
 use ottla_client::{Admin, Consumer, ConsumerSettings, Edge, Isolation, Record, Start};
@@ -105,7 +105,11 @@ pub(crate) struct Arguments {
     accept_loss: Vec<Loss>,
     /// Whether records of open and aborted transactions are read.
     #[arg(long, short, value_enum, value_name = "LEVEL", default_value = "read_committed")]
-    isolation_level: IsolationLevel,
+    #[arg(default_value_if("is_kcat", "true", None::<&str>))]
+    isolation_level: Option<IsolationLevel>,
+    /// Where a group begins without valid offsets; it stands for `-X auto.offset.reset`.
+    #[arg(long, hide = true, value_name = "POLICY")]
+    auto_offset_reset: Option<String>,
     #[arg(long, hide = true, conflicts_with = "isolation_level")]
     read_committed: bool,
     /// Exit after printing this many records.
@@ -188,7 +192,8 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let span = arguments.span()?;
     let topic = arguments.topics.named().next().unwrap_or_default();
     let (addresses, connection) = arguments.target.connection(state, topic)?;
-    let settings = ConsumerSettings { connection, isolation: arguments.isolation(), ..Default::default() };
+    let (isolation, reset) = arguments.policies()?;
+    let settings = ConsumerSettings { connection, isolation, reset, ..Default::default() };
     if arguments.count == Some(0) {
         print_error("note: a count of 0 reads nothing; leave it out to read all records");
     }
@@ -272,13 +277,31 @@ impl Arguments {
         Ok(span)
     }
 
-    fn isolation(&self) -> Isolation {
-        if self.read_committed { Isolation::ReadCommitted } else { self.isolation_level.into() }
+    /// Returns the isolation level, and where reading continues without a valid offset. Only a line in kcat's syntax takes
+    /// them from a file, because an application's `read_uncommitted` must not get aborted records into a copy.
+    fn policies(&self) -> Result<(Isolation, Option<Edge>)> {
+        let (properties, _) = self.target.properties()?;
+        let stored = |key: &str| properties.get(key).map(str::trim).filter(|_| self.target.is_kcat);
+        let level = match (self.isolation_level, stored("isolation.level").filter(|_| !self.read_committed)) {
+            (None, Some(name)) => IsolationLevel::from_str(name, true)
+                .map_err(|_| anyhow!("isolation.level must be read_committed or read_uncommitted (got {name:?})"))?,
+            (given, _) => given.unwrap_or(IsolationLevel::ReadCommitted),
+        };
+        let reset = match self.auto_offset_reset.as_deref().or(stored("auto.offset.reset")) {
+            _ if self.from_beginning => Some(Edge::Beginning),
+            Some("earliest" | "smallest" | "beginning") => Some(Edge::Beginning),
+            Some("latest" | "largest" | "end") => Some(Edge::End),
+            Some("none" | "error") => None,
+            Some(other) => bail!("auto.offset.reset must be earliest, latest or error (got {other:?})"),
+            None if self.target.is_kcat && self.group.is_some() => Some(Edge::End),
+            None => Some(Edge::Beginning),
+        };
+        Ok((level.into(), reset))
     }
 
     /// Returns how long to wait for open transactions, if they would make the command end early.
-    fn transaction_wait(&self) -> Option<Duration> {
-        let is_committed = self.isolation() == Isolation::ReadCommitted;
+    fn transaction_wait(&self, isolation: Isolation) -> Option<Duration> {
+        let is_committed = isolation == Isolation::ReadCommitted;
         let waits = is_committed && self.stops_at_end() && !self.accept_loss.contains(&Loss::BlockedRecords);
         waits.then(|| self.timeout_ms.map_or(end::WAIT_MAX, Duration::from_millis))
     }
@@ -301,7 +324,7 @@ async fn read<W: Write>(
 ) -> Result<()> {
     let position = span.start.unwrap_or(Position::Edge(Edge::Beginning));
     let mut consumer = Box::pin(open(addresses, settings.clone(), position, arguments)).await?;
-    if let Some(wait_max) = arguments.transaction_wait() {
+    if let Some(wait_max) = arguments.transaction_wait(settings.isolation) {
         let mut admin = Admin::connect(addresses, settings.connection.clone()).await?;
         let partitions = consumer.assignment().into_keys().collect();
         let stop = span.stop.unwrap_or(Stop::End);

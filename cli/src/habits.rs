@@ -4,6 +4,7 @@
 //! Plain synonyms are aliases at the definition of each option. A habit without an exact equivalent gets one of the
 //! [`tips`].
 
+pub(crate) mod kcat;
 mod tips;
 
 use std::ffi::OsString;
@@ -16,8 +17,8 @@ use crate::help;
 /// The spellings of the option that sets a client property.
 const PROPERTY: [&str; 4] = ["-X", "--command-property", "--consumer-property", "--producer-property"];
 /// The other options that choose a cluster. Each takes a value.
-const CLUSTER: [&str; 7] =
-    ["-b", "--bootstrap-server", "--brokers", "--command-config", "--cluster", "--context", "--profile"];
+const CLUSTER: [&str; 8] =
+    ["-b", "--bootstrap-server", "--brokers", "-F", "--command-config", "--cluster", "--context", "--profile"];
 
 /// The commands of other tools, and ours.
 const COMMANDS: [(&[&str], &[&str]); 24] = [
@@ -73,6 +74,7 @@ pub(crate) fn parse(program: &mut Command, mut words: Vec<OsString>) -> Result<A
     }
     move_command_first(program, &mut words);
     rename_command(&mut words);
+    kcat::rename_properties(&mut words);
     if words.get(command_place(&words)).is_some_and(|word| word == "consume") {
         rename_start(&mut words);
         rename_fields(&mut words);
@@ -144,7 +146,7 @@ fn move_command_first(program: &Command, words: &mut Vec<OsString>) {
         if words[place] != "-G" {
             words.remove(place);
         }
-        words.splice(first..first, ours.iter().map(OsString::from));
+        words.splice(first..first, ours.iter().chain(&["--as-kcat"]).map(OsString::from));
     }
 }
 

@@ -1,36 +1,19 @@
-//! Reads connection settings from the `--command-config` file, in the format of Kafka's own tools.
-//!
-//! The file may be an application's, so keys such as `acks` are ignored. An unsupported security setting is an error,
-//! because the user may be relying on it.
+//! Reads the files of client settings: those of `--command-config`, of contexts and of `ottla migrate`. `ottla-endpoint`
+//! knows their keys; this module opens the files, and reads a pipe only once.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow};
 use ottla_client::Settings;
 use ottla_config::Properties;
-use ottla_endpoint::Endpoint;
+use ottla_endpoint::{Endpoint, IDENTIFICATION, spellings};
 
 use crate::overrides::{self, Override};
 use crate::print::print_error;
-use crate::services::read_input;
-
-/// The beginnings of the keys that concern security.
-const SECURITY: [&str; 3] = ["security.", "ssl.", "sasl."];
-/// The beginnings of those that only tune Java, or a mechanism that is refused if it is chosen.
-const HARMLESS: [&str; 7] = [
-    "sasl.kerberos.",
-    "sasl.login.connect.",
-    "sasl.login.read.",
-    "sasl.login.refresh.",
-    "sasl.login.retry.",
-    "ssl.keymanager.algorithm",
-    "ssl.trustmanager.algorithm",
-];
-/// An empty value of this key tells Java not to verify host names.
-const IDENTIFICATION: &str = "ssl.endpoint.identification.algorithm";
+use crate::services::read_properties;
 
 /// The content of each file that was read, or the message of its error.
 type Cache<T> = Mutex<BTreeMap<PathBuf, Result<T, String>>>;
@@ -45,21 +28,28 @@ static STORES: Cache<String> = Mutex::new(BTreeMap::new());
 pub(crate) fn read(mut properties: Properties, source: &str) -> Result<(Vec<String>, Settings)> {
     read_pipes(&mut properties)?;
     let (addresses, settings) = settings(&properties).with_context(|| source.to_owned())?;
-    if settings.tls.is_some() && properties.get(IDENTIFICATION).is_some_and(|value| value.trim().is_empty()) {
-        print_error(&format!("{IDENTIFICATION} is empty, but the names of brokers are verified all the same"));
-    }
+    note_verification(&properties, &settings);
     Ok((addresses, settings))
 }
 
-/// Returns the properties of a file, with those of `-X` laid over them.
+/// Says that host names are verified, if the properties turn that off.
+pub(crate) fn note_verification(properties: &Properties, settings: &Settings) {
+    if settings.tls.is_some() && properties.get(IDENTIFICATION).is_some_and(|value| value.trim().is_empty()) {
+        print_error(&format!("{IDENTIFICATION} is empty or none, but the names of brokers are verified all the same"));
+    }
+}
+
+/// Returns the settings of a file under Java's keys, with those of `-X` laid over them.
 ///
 /// # Errors
-/// If the file cannot be read, or `-X` contradicts it.
+/// If the file cannot be read, or its settings contradict each other or `-X`.
 pub(crate) fn load(file: Option<&Path>, overrides: &[Override]) -> Result<Properties> {
-    let loaded = file.map(|path| read_once(&CONFIGS, path, || ottla_http::program::parse(path, &read_input(path)?)));
-    let mut properties = loaded.transpose()?.unwrap_or_default();
-    overrides::apply(overrides, &mut properties)?;
-    Ok(properties)
+    let Some(path) = file else { return overrides::apply(overrides, &Properties::new()) };
+    let properties = read_once(&CONFIGS, path, || {
+        ottla_http::program::parse(path, &spellings::in_java_syntax(&read_properties(path)?))
+    })?;
+    let with = if overrides.is_empty() { "" } else { " with -X" };
+    overrides::apply(overrides, &properties).with_context(|| format!("{}{with}", path.display()))
 }
 
 /// Replaces the PEM stores that are pipes, such as `/dev/stdin`, with their text. Servers accept only regular files.
@@ -91,35 +81,13 @@ fn read_once<T: Clone>(cache: &Cache<T>, path: &Path, read_file: impl FnOnce() -
 }
 
 fn settings(properties: &Properties) -> Result<(Vec<String>, Settings)> {
-    if let Some((key, _)) = properties.iter().find(|(key, value)| !is_supported(key, value.trim())) {
-        bail!(
-            "{key:?} is not supported here, or not with this value; it concerns security, so remove it or correct it"
-        );
-    }
-    let is_protocol = |value: &str| ["SSL", "SASL_PLAINTEXT"].iter().any(|end| value.trim_end().ends_with(end));
-    if !properties.contains("security.protocol")
-        && let Some((key, _)) =
-            properties.iter().find(|(key, value)| is_protocol(value) && !Endpoint::honors(key, value))
-    {
-        bail!("{key:?} has no effect, so the connection would be plaintext; set security.protocol");
-    }
+    ottla_endpoint::check(properties)?;
     let defaults = Settings::default();
     let Endpoint { bootstrap, mut settings } = Endpoint::with_optional_addresses(properties, &defaults.client_id)?;
     if !properties.contains("request.timeout.ms") {
         settings.timeout = defaults.timeout;
     }
     Ok((bootstrap, settings))
-}
-
-fn is_supported(key: &str, value: &str) -> bool {
-    let is_among = |beginnings: &[&str]| beginnings.iter().any(|beginning| key.starts_with(beginning));
-    match key {
-        _ if value.is_empty() => true,
-        // The client speaks TLS 1.2 and 1.3. In Java, `ssl.protocol=TLSv1.3` allows both too.
-        "ssl.protocol" => ["TLS", "TLSv1.2", "TLSv1.3"].contains(&value),
-        "ssl.enabled.protocols" => value.split(',').any(|version| version.trim() == "TLSv1.2"),
-        _ => Endpoint::honors(key, value) || !is_among(&SECURITY) || is_among(&HARMLESS),
-    }
 }
 
 #[cfg(test)]
@@ -160,6 +128,7 @@ mod tests {
             ("ssl.cipher.suites=TLS_AES_256_GCM_SHA384", "\"ssl.cipher.suites\" is not supported"),
             ("ssl.enabled.protocols=TLSv1.3", "\"ssl.enabled.protocols\" is not supported"),
             ("spring.kafka.security.protocol=SSL", "\"spring.kafka.security.protocol\" has no effect"),
+            ("security_protocol=sasl_ssl", "\"security_protocol\" has no effect"),
             ("security.protocol=TLS", "security.protocol: must be"),
             ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI", "sasl.mechanism: must be PLAIN,"),
             ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN", "sasl.jaas.config: "),

@@ -5,6 +5,7 @@ mod batch;
 mod json;
 mod schema;
 mod split;
+mod tombstones;
 
 use std::fs::File;
 use std::io::{Cursor, ErrorKind, IsTerminal, Read};
@@ -13,13 +14,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, ValueEnum};
 use indicatif::ProgressBar;
-use ottla_client::{Admin, Header, NewRecord};
+use ottla_client::{Admin, Header, NewRecord, Partitioning, Settings};
 use ottla_vocabulary::Timestamp;
 use tokio::sync::mpsc;
 
-use self::batch::Batch;
+use self::batch::{Batch, Search};
 use self::schema::{Encoders, SchemaOptions};
 use self::split::Splitter;
+use self::tombstones::Holders;
 use crate::clusters::{self, Target};
 use crate::delimiter::Delimiter;
 use crate::help::Examples;
@@ -33,6 +35,10 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Send one record", "echo hello | ottla produce orders"),
     ("Send a key, a value and a header", "echo 'alice:2 apples' | ottla produce orders -K : --header source=shop"),
     ("Delete a key from a compacted topic", "echo 'alice:NULL' | ottla produce orders -K : --null-marker NULL"),
+    (
+        "Place keys as Python's Confluent client does",
+        "echo 'bob:1 pear' | ottla produce orders -K : --partitioner librdkafka",
+    ),
     ("Send several lines as one record", "seq 3 | ottla produce orders --whole"),
     ("Send all lines or none", "seq 100 | ottla produce orders --transactional-id importer"),
     (
@@ -47,6 +53,20 @@ const NOTES_MAX: usize = 20;
 /// The size of one read, and the number of reads that may be queued during a send: 4 MiB, enough for several batches.
 const CHUNK_BYTES_MAX: usize = 256 << 10;
 const CHUNKS_MAX: usize = 16;
+
+/// The names of the partitioners: those of three clients, and the values of librdkafka's `partitioner`.
+const PARTITIONERS: [(&str, Partitioning); 10] = [
+    ("java", Partitioning::Murmur2Random),
+    ("librdkafka", Partitioning::ConsistentRandom),
+    ("sarama", Partitioning::Fnv1aRandom),
+    ("murmur2_random", Partitioning::Murmur2Random),
+    ("murmur2", Partitioning::Murmur2),
+    ("consistent_random", Partitioning::ConsistentRandom),
+    ("consistent", Partitioning::Consistent),
+    ("fnv1a_random", Partitioning::Fnv1aRandom),
+    ("fnv1a", Partitioning::Fnv1a),
+    ("random", Partitioning::Random),
+];
 
 /// Options of `ottla produce`.
 #[derive(Debug, Args)]
@@ -95,6 +115,10 @@ pub(crate) struct Arguments {
     /// The partition for all records [default: chosen by key].
     #[arg(long, short, value_name = "NUMBER")]
     partition: Option<i32>,
+    /// Hash keys as this client does: java (murmur2), librdkafka (CRC-32) or sarama (FNV-1a). Without it, values go where
+    /// Java puts them, and a tombstone goes to the partitions that hold its key.
+    #[arg(long, value_name = "NAME", value_parser = partitioner)]
+    partitioner: Option<Partitioning>,
     /// The timestamp of all records, such as 2026-03-01T14:30:00 (UTC), or a duration ago, such as 10m. Without it, a
     /// `timestamp` in the JSON comes first [default: now].
     #[arg(long, value_name = "TIME", value_parser = values::time_or_ago)]
@@ -122,6 +146,13 @@ fn header(text: &str) -> Result<Header> {
     Ok(Header { name: name.into(), value: Some(value.into()) })
 }
 
+fn partitioner(name: &str) -> Result<Partitioning> {
+    let found = PARTITIONERS.iter().find(|(known, _)| *known == name.trim()).map(|(_, partitioning)| *partitioning);
+    found.with_context(|| {
+        format!("partitioner must be one of {} (got {name:?})", PARTITIONERS.map(|(name, _)| name).join(", "))
+    })
+}
+
 /// Sends the lines of the input, and returns once all are acknowledged.
 ///
 /// # Errors
@@ -132,6 +163,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let Arguments { schemas, key, key_separator, json, .. } = arguments;
     let has_keys = key.is_some() || key_separator.is_some() || *json;
     ensure!(has_keys || !schemas.encodes_keys(), "--key-schema needs keys; add --key, --key-separator or --json");
+    let (partitioning, search) = arguments.placement(&connection)?;
     let input = arguments.input()?;
     clusters::runtime()?.block_on(async {
         let encoders = match schemas.encodes_keys() || schemas.encodes_values() {
@@ -143,13 +175,14 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         };
         let reader = Reader { arguments, splitter: arguments.splitter(), encoders, noted: Vec::new() };
         let mut sender = Sender::connect(connection.clone(), topic, &arguments.sending).await?;
+        sender.set_partitioning(partitioning);
         let admin = Admin::connect(&connection.0, connection.1).await.ok();
         let is_transactional = arguments.sending.transactional_id.is_some();
         let sent = tokio::select! {
             // Ctrl-C also ends the input of a pipe, which must not be committed as if it were complete.
             biased;
             _ = tokio::signal::ctrl_c(), if is_transactional => Err(anyhow!("interrupted")),
-            sent = Box::pin(send_all(&mut sender, admin, input, reader)) => sent,
+            sent = Box::pin(send_all(&mut sender, admin, search, input, reader)) => sent,
         };
         if let Err(error) = sent {
             return Err(error.context(sender.give_up().await));
@@ -163,6 +196,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
 async fn send_all(
     sender: &mut Sender,
     admin: Option<Admin>,
+    search: Option<Search>,
     input: Option<Box<dyn Read + Send>>,
     mut reader: Reader<'_>,
 ) -> Result<()> {
@@ -176,7 +210,7 @@ async fn send_all(
     let mut input = input.map_or_else(|| chunks(std::io::stdin()), chunks);
     let mut chunks = Vec::new();
     let accepts_expired = reader.arguments.accept_loss == Some(Loss::ExpiredRecords);
-    let mut batch = Batch::new(sender, admin, accepts_expired).await;
+    let mut batch = Batch::new(sender, admin, search, accepts_expired).await;
     loop {
         let has_ended = input.recv_many(&mut chunks, CHUNKS_MAX).await == 0;
         if has_ended {
@@ -221,6 +255,11 @@ impl Reader<'_> {
             true => {
                 json::record(&line, has_schema).with_context(|| format!("line {number} is not a record in JSON"))?
             }
+            // kcat sends a line without the separator as a value.
+            false if self.arguments.target.is_kcat => {
+                let keyed = record(line.clone(), key_separator.as_deref(), number);
+                (keyed.or_else(|_| record(line, None, number))?, Vec::new())
+            }
             false => (record(line, key_separator.as_deref(), number)?, Vec::new()),
         };
         for note in notes {
@@ -243,6 +282,20 @@ impl Reader<'_> {
 }
 
 impl Arguments {
+    /// Returns the partitioner, and the search for deleted keys unless an option says where they are.
+    fn placement(&self, connection: &(Vec<String>, Settings)) -> Result<(Partitioning, Option<Search>)> {
+        if let Some(chosen) = self.partitioner {
+            return Ok((chosen, None));
+        }
+        let (properties, source) = self.target.properties()?;
+        let stored = properties.get("partitioner").map(partitioner).transpose().context(source)?;
+        let implied = stored.or(self.target.is_kcat.then_some(Partitioning::ConsistentRandom));
+        let partitioning = implied.unwrap_or_default();
+        let is_required = implied.is_none() && !crate::scripts::is_running();
+        let search = || Search { holders: Holders::new(connection.clone(), partitioning), is_required };
+        Ok((partitioning, self.partition.is_none().then(search)))
+    }
+
     /// Opens the input. Returns `None` for standard input.
     fn input(&self) -> Result<Option<Box<dyn Read + Send>>> {
         if self.value.is_some() || self.null_value {
@@ -262,22 +315,26 @@ impl Arguments {
     }
 
     fn splitter(&self) -> Splitter {
+        let is_text = self.json || self.schemas.encodes_values();
         if self.is_one_record() {
             // A whole file may be binary, unless it is read as JSON.
-            let is_text = self.json || self.schemas.encodes_values();
             return Splitter::new(None, self.raw || !is_text);
         }
         let delimiter = self.delimiter.as_ref().map_or(b"\n".as_slice(), |delimiter| delimiter.0.as_slice());
-        Splitter::new(Some(delimiter), self.raw)
+        Splitter::new(Some(delimiter), self.raw || (self.target.is_kcat && !is_text))
     }
 
     /// Returns whether a line is blank and cannot be a record. Without `-K`, `--json` and a schema, every line is one.
+    /// kcat skips exactly the empty lines.
     fn skips(&self, line: &[u8]) -> bool {
         if self.is_one_record() || !line.trim_ascii().is_empty() {
             return false;
         }
         let is_null = self.null_marker().is_some_and(|marker| marker.as_bytes() == line);
         let needs_json = self.json || (self.schemas.encodes_values() && !is_null);
+        if self.target.is_kcat {
+            return needs_json || line.is_empty();
+        }
         needs_json || record(line.to_vec(), self.key_separator.as_deref(), 0).is_err()
     }
 }

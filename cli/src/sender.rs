@@ -6,7 +6,8 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::Args;
 use ottla_client::{
-    Codec, Compression, NewRecord, Producer, ProducerSettings, Settings, TransactionSettings, TransactionalProducer,
+    Codec, Compression, NewRecord, Partitioning, Producer, ProducerSettings, Settings, TransactionSettings,
+    TransactionalProducer,
 };
 
 use crate::values;
@@ -75,6 +76,14 @@ impl Sender {
             }
         };
         Ok(Sender { topic: topic.to_owned(), compresses: compression.codec != Codec::None, producer, done: 0 })
+    }
+
+    /// Chooses how keys lead to partitions.
+    pub(crate) fn set_partitioning(&mut self, partitioning: Partitioning) {
+        match &mut self.producer {
+            Kind::Plain(producer) => producer.set_partitioning(partitioning),
+            Kind::Transactional { producer, .. } => producer.set_partitioning(partitioning),
+        }
     }
 
     /// Sends records, and commits each transaction that they fill.

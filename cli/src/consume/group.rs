@@ -36,7 +36,7 @@ pub(super) async fn share<W: Write>(
     let mut goal = None;
     if arguments.end {
         let partitions = Box::pin(topics.partitions(&mut admin, &[])).await?;
-        if let Some(wait_max) = arguments.transaction_wait() {
+        if let Some(wait_max) = arguments.transaction_wait(consumer.isolation) {
             Box::pin(end::await_transactions(&mut admin, &partitions, Stop::End, wait_max)).await?;
         }
         let firsts = admin.offsets(&partitions, OffsetQuery::Edge(Edge::Beginning)).await?;

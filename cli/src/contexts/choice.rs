@@ -58,6 +58,11 @@ pub(crate) fn is_implied() -> bool {
     IMPLIED.get().is_some_and(|implied| implied.obstacle.is_none())
 }
 
+/// Returns whether the environment names a context.
+pub(crate) fn is_in_variable() -> bool {
+    variable(VARIABLE).is_some()
+}
+
 /// Returns the context of `--context`, or else the implied one unless the options name a cluster.
 ///
 /// # Errors

@@ -34,20 +34,25 @@ impl Client {
         if self == Client::Java {
             return Ok(ottla_text::properties_in_ascii(&settings.to_string()));
         }
-        // kcat trims each line, and knows no escapes.
-        if let Some((key, _)) =
-            settings.iter().find(|(_, text)| text.trim() != *text || text.contains(char::is_control))
-        {
-            bail!("{key} has outer spaces or a control character, which kcat's files cannot hold; use --output json");
+        // kcat trims each line, drops a backslash before these two signs, and has no other escapes.
+        let is_changed = |text: &str| {
+            text.trim() != text || text.contains(char::is_control) || text.contains("\\:") || text.contains("\\=")
+        };
+        if let Some((key, _)) = settings.iter().find(|(_, text)| is_changed(text)) {
+            bail!(
+                "{key} has outer spaces, a control character, `\\:` or `\\=`, which kcat's files cannot hold; use --output json"
+            );
         }
         Ok(settings.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join("\n"))
     }
 }
 
 fn java(stored: &Properties, settings: &Settings) -> Result<Properties> {
-    let is_ours = |key: &str| matches!(key.split('.').next(), Some("registry" | "connect" | "kubernetes"));
+    let is_ours = |key: &str| {
+        matches!(key.split('.').next(), Some("registry" | "connect" | "kubernetes")) || key == "partitioner"
+    };
     let mut all: Properties = stored.iter().filter(|(key, _)| !is_ours(key)).collect();
-    // `-X user` names the module for SCRAM, whatever the mechanism.
+    // Java needs the module that fits the mechanism, whereas a context works with any.
     if let Some(login) = settings.login.as_ref().filter(|login| login.mechanism == SaslMechanism::Plain) {
         let options = [("username", login.user.as_str()), ("password", login.password.reveal())];
         let options = options.map(|(key, value)| (key.to_owned(), value.to_owned()));
@@ -92,7 +97,7 @@ fn librdkafka(store: &Store, context: &Context, settings: &Settings) -> Result<P
         context.name
     );
     let mut all = Properties::new();
-    for key in ["bootstrap.servers", "security.protocol", "client.id"] {
+    for key in ["bootstrap.servers", "security.protocol", "client.id", "partitioner"] {
         if let Some(value) = context.properties.get(key).map(str::trim).filter(|value| !value.is_empty()) {
             all.set(key, value);
         }

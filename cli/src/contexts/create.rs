@@ -26,8 +26,8 @@ pub(super) struct Options {
     #[arg(long, short, value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = Address::parse)]
     #[arg(aliases = ["brokers", "bootstrap-servers"], conflicts_with = "kafka")]
     bootstrap_server: Vec<Address>,
-    /// A properties file of a Java client, whose settings are copied.
-    #[arg(long, value_name = "FILE", conflicts_with = "kafka")]
+    /// The file of a Java client or of kcat, whose settings are copied.
+    #[arg(long, short_alias = 'F', value_name = "FILE", conflicts_with = "kafka")]
     command_config: Option<PathBuf>,
     /// A setting for TLS or SASL, with its name in Java, kcat or rpk; may be repeated.
     #[arg(long = "command-property", short = 'X', value_name = "KEY=VALUE", value_parser = overrides::Parser)]
@@ -82,17 +82,16 @@ pub(super) fn run(store: &Store, options: &Options, output: Output) -> Result<()
 fn connection(options: &Options) -> Result<Properties> {
     let mut given = options.overrides.clone();
     let mut properties = match options.source.read(options.user.as_deref())? {
-        Some(properties) => properties,
+        Some(properties) => overrides::apply(&given, &properties)?,
         None => {
             match (&options.user, &options.password_file) {
                 (Some(user), Some(file)) => given.extend(Override::login(user, &users::read_password(file)?)),
                 (Some(_), None) => bail!("--user needs --password-file FILE, or --kafka NAME if it is a KafkaUser"),
                 (None, _) => {}
             }
-            login::load(options.command_config.as_deref(), &[])?
+            login::load(options.command_config.as_deref(), &given)?
         }
     };
-    overrides::apply(&given, &mut properties)?;
     login::read_pipes(&mut properties)?;
     let (_, settings) = login::read(properties.clone(), &format!("context {}", options.name))?;
     let mut addresses = options.bootstrap_server.clone();

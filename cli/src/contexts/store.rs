@@ -70,7 +70,7 @@ impl Store {
         let found = if_present(path.metadata()).with_context(|| format!("read {shown}"))?;
         let mode = found.with_context(|| missing(name))?.permissions().mode() & 0o777;
         ensure!(mode & 0o077 == 0, "{shown}: only its owner may have access (got mode {mode:o}); run chmod 600 on it");
-        let context = Context { name: name.to_owned(), properties: ottla_http::program::load(&path)? };
+        let context = Context { name: name.to_owned(), properties: crate::login::load(Some(&path), &[])? };
         let has_broker = context.brokers().split(',').any(|address| !address.trim().is_empty());
         ensure!(has_broker, "{shown}: bootstrap.servers must list at least one HOST:PORT");
         Ok(context)

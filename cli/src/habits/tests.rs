@@ -17,6 +17,11 @@ fn the_lines_of_other_tools_mean_the_same_as_ours() {
         ("-b k:1 -G g a -e", "consume a -b k:1 --group g --end"),
         ("-P -b k:1 -t a -K:", "produce --topic a -b k:1 --key-separator :"),
         ("-L -b k:1 -t a", "topics describe --topic a -b k:1"),
+        ("-F f -P -t a -Xtopic.partitioner=murmur2_random", "produce -t a --command-config f --partitioner java"),
+        (
+            "consume a -X isolation.level=read_uncommitted -X client.id=c",
+            "consume a -i read_uncommitted -X client.id=c",
+        ),
         ("-L -b [::1]", "topics describe -b [::1]:9092"),
         ("consume a -o json -o end", "consume a --output json --offset latest"),
         ("topic consume a -o :end --num 2", "consume a --offset :end -n 2"),
@@ -55,7 +60,9 @@ fn the_lines_of_other_tools_mean_the_same_as_ours() {
         ("replica-verification --topic a", "compare-replicas -t a"),
         ("get-offsets --topic a", "topics offsets --topic a"),
     ] {
-        assert_eq!(parse(theirs), Ok(parse(ours).unwrap()), "{theirs}");
+        let mark =
+            if theirs.split(' ').any(|word| ["-C", "-P", "-L", "-G"].contains(&word)) { " --as-kcat" } else { "" };
+        assert_eq!(parse(theirs), Ok(parse(&format!("{ours}{mark}")).unwrap()), "{theirs}");
     }
     assert_eq!(parse("version"), parse("--version"));
 }
@@ -77,6 +84,7 @@ fn a_habit_without_an_equivalent_gets_its_tip() {
         ("consume a -o yaml", "possible values: text, json"),
         ("consume a -f json", "--output json"),
         ("consume a -X group.id=g", "use --group"),
+        ("consume a -X auto.offset.reset=latest", "or --new"),
         ("topic add-partitions a -n 2", "with the new total"),
         ("topics --zookeeper z:2181 --list", "tip: name a broker"),
         ("topics offsets a --time -1", "tip: leave --time out"),
@@ -93,7 +101,7 @@ fn a_habit_without_an_equivalent_gets_its_tip() {
 
 #[test]
 fn an_error_in_a_property_does_not_show_its_value() {
-    for property in ["ssl.key.pem=hunter2", "sasl.password:hunter2"] {
+    for property in ["ssl.key.text=hunter2", "sasl.password:hunter2"] {
         let error = parse(&format!("topics list -X {property}")).unwrap_err();
         assert!(error.contains("-X: ") && !error.contains("hunter2"), "{error}");
     }

@@ -73,7 +73,6 @@ const TIPS: &[(&str, &str, &str)] = &[
     ("*", "--zookeeper --broker-list --bootstrap-controller", "name a broker with --bootstrap-server HOST:PORT"),
     ("*", "--user --password --sasl-mechanism", LOGIN),
     ("*", "--tls-enabled --tls-truststore --tls-cert --tls-key", "use -X tls.ca=FILE, and for a client certificate -X tls.cert=FILE -X tls.key=FILE"),
-    ("*", "-F", "use --command-config FILE with Java's properties, or -X KEY=VALUE with kcat's"),
     ("*", "--format --json", "for JSON, use --output json"),
 ];
 

@@ -2,15 +2,16 @@
 //! do without saying so: creating the topic, and replacing timestamps. It refuses records that have already expired.
 //!
 //! A user who may write to a topic may not be allowed to describe it, so no such question can fail the command. An unknown
-//! retention counts as the default.
+//! retention counts as the default, and an unknown cleanup policy as compaction.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use ottla_backup::expiry::{Retention, broker_config};
-use ottla_client::{Admin, NewRecord, Timestamp};
+use ottla_client::{Admin, ErrorCode, NewRecord, Timestamp};
 
+use super::tombstones::{Holders, is_tombstone};
 use crate::print::print_error;
 use crate::sender::Sender;
 use crate::values;
@@ -22,10 +23,18 @@ const USUAL_BYTES_MAX: usize = 1_000_000;
 /// More than a batch adds to the data of its only record, unless that has very many headers.
 const OVERHEAD_BYTES: usize = 1024;
 
+/// The search for the partitions of deleted keys.
+pub(super) struct Search {
+    pub(super) holders: Holders,
+    /// False if a file or another tool's syntax implies a partitioner, which then serves a user who may not read.
+    pub(super) is_required: bool,
+}
+
 /// The records that have been read but not sent.
 pub(super) struct Batch<'a> {
     sender: &'a mut Sender,
     admin: Option<Admin>,
+    search: Option<Search>,
     records: Vec<NewRecord>,
     /// The line numbers of the first and the last of the records.
     lines: (usize, usize),
@@ -39,11 +48,17 @@ pub(super) struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    pub(super) async fn new(sender: &'a mut Sender, mut admin: Option<Admin>, accepts_expired: bool) -> Batch<'a> {
+    pub(super) async fn new(
+        sender: &'a mut Sender,
+        mut admin: Option<Admin>,
+        search: Option<Search>,
+        accepts_expired: bool,
+    ) -> Batch<'a> {
         let is_new = exists(&mut admin, &sender.topic).await == Some(false);
         Batch {
             sender,
             admin,
+            search,
             records: Vec::new(),
             lines: (0, 0),
             is_new,
@@ -73,6 +88,9 @@ impl<'a> Batch<'a> {
         if self.records.is_empty() {
             return Ok(());
         }
+        if self.search.is_some() && !self.is_new && self.records.iter().any(is_tombstone) {
+            Box::pin(self.direct_tombstones()).await?;
+        }
         let sent = self.sender.send(&std::mem::take(&mut self.records)).await;
         let topic = &self.sender.topic;
         if std::mem::take(&mut self.is_new) && (sent.is_ok() || exists(&mut self.admin, topic).await == Some(true)) {
@@ -87,6 +105,34 @@ impl<'a> Batch<'a> {
     /// Returns the number of records that the brokers have acknowledged.
     pub(super) fn acknowledged(&self) -> usize {
         self.sender.acknowledged()
+    }
+
+    /// Gives each tombstone for a compacted topic the partitions that hold its key.
+    async fn direct_tombstones(&mut self) -> Result<()> {
+        let is_compacted = self.config().await.get("cleanup.policy").is_none_or(|policy| policy.contains("compact"));
+        let (Some(search), true) = (&mut self.search, is_compacted) else { return Ok(()) };
+        let topic = &self.sender.topic;
+        let attempt = || format!("read topic {topic} to find the partitions of the deleted keys");
+        let described = self.admin.as_mut().context("no broker has answered").with_context(attempt)?.topic(topic).await;
+        let count = described.with_context(attempt)?.map_or(0, |topic| topic.partitions.len());
+        if count <= 1 {
+            return Ok(());
+        }
+        match search.holders.read(topic, count, &self.records).await {
+            Ok(()) => self.records = search.holders.direct(count, std::mem::take(&mut self.records)),
+            Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
+                ensure!(
+                    !search.is_required,
+                    "you may not {}\nhint: name the client that wrote them with `--partitioner java`, `librdkafka` or \
+                     `sarama`, or give --partition",
+                    attempt()
+                );
+                print_error(&format!("note: you may not {}, so the partitioner chooses them", attempt()));
+                self.search = None;
+            }
+            Err(error) => return Err(error).with_context(attempt),
+        }
+        Ok(())
     }
 
     /// Fails if the topic is known to refuse a record of this size.

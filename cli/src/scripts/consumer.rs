@@ -6,7 +6,7 @@ use std::io::Write;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::FromArgMatches;
 use ottla_client::{ConsumerSettings, Edge, GroupSettings, OffsetQuery, Offsets, Record};
 use ottla_config::Properties;
@@ -14,9 +14,9 @@ use ottla_config::Properties;
 use super::properties::{flag, has_any, note_unused, of_client, of_lines, take};
 use super::session::{Cluster, PAUSE};
 use super::{Next, inspect};
-use crate::clusters;
 use crate::consume::Sources;
 use crate::print::print_error;
+use crate::{clusters, values};
 pub(crate) use resets::Resets;
 
 /// The properties of a consumer that `-X` does not take.
@@ -30,6 +30,8 @@ static DEFAULTS: OnceLock<Defaults> = OnceLock::new();
 struct Defaults {
     /// The start of a group without valid offsets.
     reset: Option<Edge>,
+    /// The age of the record at which such a group starts instead, with `by_duration` (KIP-1106).
+    reset_age: Option<Duration>,
     commits: bool,
     /// The starts in the topics that existed at first, if others may follow. Later topics are read from their beginning.
     starts: Option<Offsets>,
@@ -50,6 +52,8 @@ enum Field {
     Timestamp,
     Partition,
     Offset,
+    Delivery,
+    Epoch,
     Headers(Encoding),
     Key(Encoding),
     Value(Encoding),
@@ -78,7 +82,7 @@ pub(crate) fn commits() -> Option<bool> {
 
 /// Returns the resets for a member that was started [`with_properties`].
 pub(crate) fn resets(addresses: &[String], settings: &ConsumerSettings) -> Resets {
-    Resets::new(addresses, settings, starts().cloned())
+    Resets::new(addresses, settings, starts().cloned(), DEFAULTS.get().and_then(|defaults| defaults.reset_age))
 }
 
 fn starts() -> Option<&'static Offsets> {
@@ -109,6 +113,11 @@ pub(crate) fn report(records: u64) {
 pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     let layout = layout(&mut words)?;
     let mut client = of_client(&mut words, KEYS)?;
+    for option in ["--max-messages", "--timeout-ms"] {
+        // Kafka takes -1 as no limit.
+        let limit = take(&mut words, &[option])?.pop().filter(|limit| limit != "-1");
+        words.splice(0..0, limit.map(|limit| format!("{option}={limit}")));
+    }
     words.insert(0, "consume".to_owned());
     let (cluster, options) = inspect(&words)?;
     let has = |ids: &[&str]| has_any(&options, ids);
@@ -130,13 +139,11 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     if !has_group && cluster.properties.contains("group.id") {
         print_error("note: group.id in a file has no effect; add --group to join the group and move its offsets");
     }
-    let reset = match property("auto.offset.reset").as_deref() {
-        _ if has(&["from_beginning", "end"]) => Some(Edge::Beginning),
-        Some("earliest") => Some(Edge::Beginning),
-        Some("latest") | None => Some(Edge::End),
-        Some("none") => None,
-        Some(other) => bail!("auto.offset.reset must be earliest, latest or none (got {other:?})"),
-    };
+    let policy = property("auto.offset.reset").filter(|_| !has(&["from_beginning"]));
+    let (reset, reset_age) = reset_policy(policy.as_deref(), has(&["from_beginning", "end"]))?;
+    if let Some(age) = reset_age.filter(|_| !has_group && !has_start) {
+        words.insert(1, format!("--offset=s@{}", values::ago(age).0.max(0)));
+    }
     note_unused(&client, "it tunes only Java's consumer");
     let has_layout =
         has(&["key_separator", "print", "layout", "format", "delimiter", "null_marker", "marks_null", "kcat_json"]);
@@ -146,7 +153,7 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     let topics = Sources::from_arg_matches(&options)?;
     let awaited = (!has(&["end", "until"])).then_some(&topics);
     let found = clusters::runtime()?.block_on(Box::pin(await_topics(&cluster, awaited, has_group, wait_max)))?;
-    let starts_at_end = !has_start && reset.map_or(!has_group, |edge| edge == Edge::End);
+    let starts_at_end = !has_start && reset_age.is_none() && reset.map_or(!has_group, |edge| edge == Edge::End);
     let starts = match &found {
         Found::Later(ends) if starts_at_end => Some(ends.clone()),
         _ => None,
@@ -154,12 +161,30 @@ pub(super) fn prepare(mut words: Vec<String>) -> Result<Next> {
     if !has_group && starts_at_end && starts.is_none() {
         words.insert(1, "--new".to_owned());
     }
-    DEFAULTS.get_or_init(|| Defaults { reset, commits, starts, formatter });
+    DEFAULTS.get_or_init(|| Defaults { reset, reset_age, commits, starts, formatter });
     if found == Found::Never {
         report(0);
         return Ok(Next::Exit);
     }
     Ok(Next::Run(words))
+}
+
+/// Returns the start that `auto.offset.reset` stands for: an end of the partition, the age of a record, or neither.
+fn reset_policy(policy: Option<&str>, reads_all: bool) -> Result<(Option<Edge>, Option<Duration>)> {
+    if let Some(age) = policy.and_then(|policy| policy.strip_prefix("by_duration:")) {
+        let parsed = values::duration(age).with_context(|| format!("auto.offset.reset (got by_duration:{age})"))?;
+        return Ok((None, Some(parsed)));
+    }
+    let edge = match policy {
+        _ if reads_all => Some(Edge::Beginning),
+        Some("earliest") => Some(Edge::Beginning),
+        Some("latest") | None => Some(Edge::End),
+        Some("none") => None,
+        Some(other) => {
+            bail!("auto.offset.reset must be earliest, latest, none or by_duration:DURATION (got {other:?})")
+        }
+    };
+    Ok((edge, None))
 }
 
 /// Removes the options of the formatter, and returns its properties.
@@ -239,6 +264,8 @@ impl Formatter {
             ("print.timestamp", Field::Timestamp),
             ("print.partition", Field::Partition),
             ("print.offset", Field::Offset),
+            ("print.delivery", Field::Delivery),
+            ("print.epoch", Field::Epoch),
             ("print.headers", Field::Headers(encoding(&mut properties, "headers.deserializer")?)),
             ("print.key", Field::Key(encoding(&mut properties, "key.deserializer")?)),
             ("print.value", Field::Value(encoding(&mut properties, "value.deserializer")?)),
@@ -269,6 +296,9 @@ impl Formatter {
                 Field::Timestamp => write!(output, "CreateTime:{}", record.timestamp.0)?,
                 Field::Partition => write!(output, "Partition:{}", record.partition)?,
                 Field::Offset => write!(output, "Offset:{}", record.offset.0)?,
+                // Kafka's console consumer passes neither of these to its formatter.
+                Field::Delivery => output.write_all(b"Delivery:NOT_PRESENT")?,
+                Field::Epoch => output.write_all(b"Epoch:NOT_PRESENT")?,
                 Field::Headers(_) if record.headers.is_empty() => output.write_all(b"NO_HEADERS")?,
                 Field::Headers(encoding) => {
                     for (index, header) in record.headers.iter().enumerate() {

@@ -108,7 +108,15 @@ fn a_user_with_a_certificate_gets_a_context_and_files_for_other_clients() {
     run(&format!("{create} --user my-user; ottla topics --context k"));
     assert!(run("cat kubectl.log").lines().all(|line| line.ends_with("--context east")));
     // `-X` takes kcat's names, so the settings make a round trip through both formats.
-    run("ottla contexts create copy $(ottla contexts client-config k --for kcat | sed '/endpoint/d; s/^/-X /')");
+    run("ottla contexts create copy $(ottla contexts client-config k --for kcat | sed 's/^/-X /')");
+    run("ottla topics --command-config <(ottla contexts client-config k --for kcat)");
+    let template = "printf 'ssl.protocol=TLSv1.2\\nssl.enabled.protocols=TLSv1.2\\n'";
+    run(&format!("(ottla contexts client-config k --for kcat; {template}) > old.conf"));
+    let (new, _broker) = Shell::with_broker(&[]);
+    new.run(&format!(
+        "ottla migrate plan --from {}/old.conf --without-rights --no-users",
+        shell.folder.path().display()
+    ));
     assert!(!run("ottla contexts client-config copy | tee java").contains("key.location"));
     run("ottla topics --command-config java; ottla contexts delete k; ottla contexts delete copy");
     assert_eq!(run("find config -type f"), "");

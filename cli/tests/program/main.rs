@@ -19,6 +19,7 @@ mod events;
 mod examples;
 mod groups;
 mod habits;
+mod kcat;
 mod local;
 mod migrate;
 mod migrate_plan;

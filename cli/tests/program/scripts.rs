@@ -135,6 +135,18 @@ fn only_the_script_starts_a_new_group_at_the_end() {
 }
 
 #[test]
+fn the_consumer_starts_by_duration_and_takes_no_limit() {
+    let (shell, _broker) = start();
+    shell.run("echo old | ottla produce orders --timestamp 2d; echo new | ottla produce orders");
+    let read = "./kafka-console-consumer --topic orders --consumer-property auto.offset.reset=by_duration:P1D";
+    for options in ["--max-messages 1", "--max-messages -1 --end", "--group g --max-messages 1"] {
+        assert_eq!(shell.run(&format!("{read} {options}")), "new\n", "{options}");
+    }
+    shell.run("echo newer | ottla produce orders");
+    assert_eq!(shell.run(&format!("{read} --group g --max-messages 1")), "newer\n");
+}
+
+#[test]
 fn the_options_and_the_json_of_ottla_keep_working() {
     let (shell, _broker) = start();
     shell.run("./kafka-topics create orders -p 1 && ./kafka-topics --alter --topic orders --config retention.ms=1d");

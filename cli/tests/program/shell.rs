@@ -39,6 +39,7 @@ impl Shell {
         command.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
         command.env("OTTLA_BOOTSTRAP_SERVER", &self.bootstrap);
         command.env("XDG_CONFIG_HOME", self.folder.path().join("config")).env_remove("OTTLA_CONTEXT");
+        command.env("KCAT_CONFIG", "/dev/null");
         command
     }
 

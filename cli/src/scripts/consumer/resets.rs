@@ -1,10 +1,14 @@
 //! Positions a member with `auto.offset.reset=latest` whose topics may appear later. All records of such a topic are new, so
 //! it is read from its beginning, while an offset that is out of range moves to the end. The client has one policy for both.
+//! It also lacks `by_duration`, which this module applies in both cases.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use ottla_client::admin::members::PartitionName;
-use ottla_client::{ClientError, Consumer, ConsumerSettings, Edge, ErrorCode, GroupConsumer, Offsets, Record, Start};
+use ottla_client::{
+    Admin, ClientError, Consumer, ConsumerSettings, Edge, ErrorCode, GroupConsumer, Offsets, Record, Start,
+};
 
 /// The choice of offsets for the partitions in which a member has no valid position.
 pub(crate) struct Resets {
@@ -12,12 +16,19 @@ pub(crate) struct Resets {
     settings: ConsumerSettings,
     /// The ends of the topics that existed at first, or `None` if the client's own policy applies.
     starts: Option<Offsets>,
+    /// The duration of `by_duration`.
+    age: Option<Duration>,
     has_read: bool,
 }
 
 impl Resets {
-    pub(super) fn new(addresses: &[String], settings: &ConsumerSettings, starts: Option<Offsets>) -> Resets {
-        Resets { addresses: addresses.to_vec(), settings: settings.clone(), starts, has_read: false }
+    pub(super) fn new(
+        addresses: &[String],
+        settings: &ConsumerSettings,
+        starts: Option<Offsets>,
+        age: Option<Duration>,
+    ) -> Resets {
+        Resets { addresses: addresses.to_vec(), settings: settings.clone(), starts, age, has_read: false }
     }
 
     /// Waits for a member's next records, which may be none. This method is cancel-safe.
@@ -33,7 +44,8 @@ impl Resets {
             // Only a member that does not commit gets this error.
             Err(ClientError::Rebalancing) => Ok(Vec::new()),
             Err(ClientError::Partition { topic, partition, reason, .. })
-                if self.starts.is_some() && reason.code() == Some(ErrorCode::OffsetOutOfRange) =>
+                if (self.starts.is_some() || self.age.is_some())
+                    && reason.code() == Some(ErrorCode::OffsetOutOfRange) =>
             {
                 match Box::pin(self.reset(member, (topic, partition))).await {
                     Err(error) if !error.is_retriable() => Err(error.into()),
@@ -70,7 +82,12 @@ impl Resets {
                 offsets.insert(name, start.unwrap_or(first));
             }
         }
-        if !lost.is_empty() {
+        if let Some(age) = self.age {
+            lost.extend(std::mem::take(&mut offsets).into_keys());
+            let mut admin = Admin::connect(&self.addresses, self.settings.connection.clone()).await?;
+            // The protocol gives negative times other meanings.
+            offsets = admin.offsets_from(&lost, crate::values::ago(age).max(ottla_client::Timestamp(0))).await?;
+        } else if !lost.is_empty() {
             offsets.extend(self.find(lost, Edge::End).await?);
         }
         member.seek(&offsets);
