@@ -10,7 +10,11 @@ mod defaults;
 mod print;
 
 mod compare;
-mod data;
+
+mod decimal;
+mod decode;
+mod encode;
+mod spelling;
 
 use indexmap::{IndexMap, IndexSet};
 
@@ -20,6 +24,7 @@ use crate::reason::Reason;
 use crate::schema::{Dependency, Validation};
 use crate::value::{Object, Value};
 use print::Style;
+pub(crate) use spelling::Notation;
 
 /// An Avro schema with the types of all its dependencies.
 #[derive(Debug)]
@@ -119,9 +124,21 @@ impl Schema {
     pub(crate) fn reads(&self, writer: &Self, budget: &mut Budget) -> Result<Vec<Reason>, Error> {
         compare::reads(self, writer, budget)
     }
+
+    /// Returns the position of a union's only branch besides `null`, if it has exactly one.
+    fn optional(&self, branches: &[Id]) -> Option<usize> {
+        let mut others =
+            (0..branches.len()).filter(|at| !matches!(self.types[branches[*at]].kind, Kind::Primitive("null")));
+        others.next().filter(|_| others.next().is_none())
+    }
 }
 
 impl Type {
+    /// Returns whether a whole value of this type is written without a length, as Confluent's serializer writes bytes.
+    fn is_unframed(&self) -> bool {
+        matches!(self.kind, Kind::Primitive("bytes")) && self.decimal().is_none()
+    }
+
     fn name(&self) -> Option<&Name> {
         self.named.as_ref().map(|named| &named.name)
     }

@@ -2,7 +2,7 @@
 //!
 //! `compile` turns the text and its references (`resources`) into the graph of `model`. `compare` finds out which pairs
 //! of nodes are compatible, by the rules in `rules` and `containers`, and `explain` words the refusals. `data` checks
-//! a value against the graph. Nothing is ever fetched.
+//! values with the crate `jsonschema`. Nothing is ever fetched.
 
 mod decimal;
 mod model;
@@ -18,7 +18,9 @@ mod explain;
 mod matching;
 mod rules;
 
+mod bundle;
 mod data;
+mod outline;
 
 #[cfg(test)]
 mod tests;
@@ -28,11 +30,14 @@ use crate::limits::{Budget, Limits};
 use crate::reason::{Policy, Reason};
 use crate::schema::{Dependency, Validation};
 use crate::value::{self, Value};
+pub(crate) use data::Validator;
 
 /// A parsed JSON Schema.
 #[derive(Debug)]
 pub(crate) struct Schema {
     document: Value,
+    /// The referenced documents, each with its reference's name.
+    referenced: Vec<(String, Value)>,
     graph: model::Graph,
 }
 
@@ -47,10 +52,10 @@ impl Schema {
         let mut referenced = Vec::with_capacity(dependencies.len());
         for Dependency { name, text } in dependencies {
             let within = |error: Error| error.within(format_args!("reference {:?}", excerpt(name)));
-            referenced.push((*name, value::parse(text, limits).map_err(within)?));
+            referenced.push(((*name).to_owned(), value::parse(text, limits).map_err(within)?));
         }
         let graph = compile::compile(&document, &referenced, validation, &mut Budget::new(limits))?;
-        Ok(Self { document, graph })
+        Ok(Self { document, referenced, graph })
     }
 
     pub(crate) fn canonical(&self) -> String {

@@ -201,11 +201,11 @@ impl Schema {
     /// Returns the codec for this schema's data.
     ///
     /// # Errors
-    /// When resolving the names of a Protobuf schema exceeds a limit.
+    /// When a Protobuf schema exceeds a limit, or is one that no compiler accepts.
     pub fn into_codec(self) -> Result<Codec, Error> {
         Ok(Codec(match self.parsed {
-            Parsed::Avro(schema) => Rules::Avro(schema),
-            Parsed::Json(schema) => Rules::Json(schema),
+            Parsed::Avro(schema) => Rules::Avro(schema, avro::Notation::Own),
+            Parsed::Json(schema) => Rules::Json(schema.into_validator(&self.limits).into()),
             Parsed::Protobuf(schema) => Rules::Protobuf(schema.types(&self.limits)?),
         }))
     }

@@ -10,11 +10,9 @@ use std::fmt::{self, Write};
 
 use indexmap::IndexMap;
 
-use crate::data::DEPTH_MAX;
 use crate::error::Error;
-use crate::limits::Limits;
 pub use number::Number;
-pub(crate) use parse::{parse, parse_with_comments};
+pub(crate) use parse::{NUMBER_BYTES_MAX, parse, parse_with_comments, parse_with_unique_keys};
 
 /// The members of an object, in the order of the text. Equality ignores that order.
 pub type Object = IndexMap<String, Value>;
@@ -42,10 +40,7 @@ impl Value {
     /// # Errors
     /// When the text is not JSON, or is nested more than 64 levels deep.
     pub fn parse(text: &str) -> Result<Self, Error> {
-        parse(text, &Limits { depth_max: DEPTH_MAX, ..Limits::default() }).map_err(|error| match error {
-            Error::Limit { max, .. } => Error::invalid(format!("the JSON is nested more than {max} levels deep")),
-            invalid => invalid,
-        })
+        parse::parse_data(text, false)
     }
 
     /// Returns an integer.
@@ -66,12 +61,15 @@ impl Value {
         if value.is_finite() { Self::Number(Number(format!("{value:?}").into())) } else { Self::double(value.into()) }
     }
 
-    /// Returns an integer with a point before its last `scale` digits.
-    pub(crate) fn decimal(unscaled: i128, scale: u8) -> Self {
-        let digits = format!("{:01$}", unscaled.unsigned_abs(), usize::from(scale) + 1);
-        let (whole, fraction) = digits.split_at(digits.len() - usize::from(scale));
-        let (sign, point) = (if unscaled < 0 { "-" } else { "" }, if scale == 0 { "" } else { "." });
-        Self::Number(Number(format!("{sign}{whole}{point}{fraction}").into()))
+    /// Returns an object with one member.
+    pub(crate) fn member(name: &str, value: Self) -> Self {
+        Self::Object(Object::from([(name.to_owned(), value)]).into())
+    }
+
+    /// Returns the only member, if this is an object that has exactly one.
+    pub(crate) fn as_member(&self) -> Option<(&str, &Self)> {
+        let (name, value) = self.as_object().filter(|members| members.len() == 1)?.first()?;
+        Some((name, value))
     }
 
     /// Returns the compact text, with every number as it was written.

@@ -20,7 +20,7 @@ const NODE_STEPS: usize = 4;
 /// Builds the graph of `document`. `referenced` holds the other documents with their names.
 pub(super) fn compile(
     document: &Value,
-    referenced: &[(&str, Value)],
+    referenced: &[(String, Value)],
     validation: Validation,
     budget: &mut Budget,
 ) -> Result<Graph, Error> {
@@ -121,8 +121,7 @@ impl<'v> Compiler<'v, '_> {
     /// Combines demands that the text lists without a keyword for it.
     pub(super) fn implied(&mut self, combinator: Combinator, kinds: Vec<Kind>) -> Kind {
         let first = self.nodes.len();
-        let is_untyped = self.get("type").is_none();
-        self.nodes.extend(kinds.into_iter().map(|kind| Node { kind, is_untyped, ..Node::default() }));
+        self.nodes.extend(kinds.into_iter().map(|kind| Node { kind, ..Node::default() }));
         combined(combinator, (first..self.nodes.len()).collect(), true)
     }
 }
@@ -152,8 +151,8 @@ impl<'v> Compiler<'v, '_> {
         }
         let kind = if kinds.len() == 1 { kinds.remove(0) } else { self.implied(Combinator::All, kinds) };
         let is_connect_bytes = self.get("connect.type").and_then(Value::as_str) == Some("bytes");
-        let (has_default, is_untyped) = (self.get("default").is_some(), self.get("type").is_none());
-        Ok(Node { kind, has_default, is_connect_bytes, is_untyped })
+        let has_default = self.get("default").is_some();
+        Ok(Node { kind, has_default, is_connect_bytes })
     }
 
     /// Resolves the references. A dynamic one is taken to mean its initial target.

@@ -25,8 +25,6 @@ pub(super) struct Node {
     pub(super) has_default: bool,
     /// `connect.type` is `bytes`. Kafka Connect's converter has written such values under different types.
     pub(super) is_connect_bytes: bool,
-    /// The schema has no `type`, so its keywords do not apply to values of other types. Comparisons ignore that.
-    pub(super) is_untyped: bool,
 }
 
 #[derive(Debug, Default)]

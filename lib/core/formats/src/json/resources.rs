@@ -9,10 +9,10 @@ use crate::limits::Budget;
 use crate::value::Value;
 
 /// The keywords whose values map names to schemas.
-const SCHEMA_MAPS: [&str; 6] =
+pub(super) const SCHEMA_MAPS: [&str; 6] =
     ["properties", "patternProperties", "definitions", "$defs", "dependencies", "dependentSchemas"];
 /// The keywords whose values are data, in which an `$id` means nothing.
-const DATA: [&str; 4] = ["const", "enum", "default", "examples"];
+pub(super) const DATA: [&str; 4] = ["const", "enum", "default", "examples"];
 
 /// A version of the specification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,7 +28,7 @@ pub(super) enum Draft {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place<'v> {
     pub(super) value: &'v Value,
-    resource: usize,
+    pub(super) resource: usize,
 }
 
 /// All resources. The first is the schema itself.
@@ -50,6 +50,17 @@ struct Resource<'v> {
 }
 
 impl Draft {
+    /// Returns the address of the meta-schema.
+    pub(super) fn address(self) -> &'static str {
+        match self {
+            Self::V4 => "http://json-schema.org/draft-04/schema#",
+            Self::V6 => "http://json-schema.org/draft-06/schema#",
+            Self::V7 => "http://json-schema.org/draft-07/schema#",
+            Self::V2019 => "https://json-schema.org/draft/2019-09/schema",
+            Self::V2020 => "https://json-schema.org/draft/2020-12/schema",
+        }
+    }
+
     /// Returns the draft whose meta-schema has this address.
     pub(super) fn at(address: &str) -> Option<Self> {
         let address = address.strip_prefix("https://").or_else(|| address.strip_prefix("http://"))?;
@@ -66,7 +77,11 @@ impl Draft {
 
 impl<'v> Resources<'v> {
     /// Indexes the documents. As in Confluent, a schema that names no known draft has draft 7.
-    pub(super) fn index(root: &'v Value, referenced: &'v [(&str, Value)], budget: &mut Budget) -> Result<Self, Error> {
+    pub(super) fn index(
+        root: &'v Value,
+        referenced: &'v [(String, Value)],
+        budget: &mut Budget,
+    ) -> Result<Self, Error> {
         let mut resources = Self::default();
         resources.add_document(root, "", Draft::V7, budget)?;
         let (base, draft) = (resources.all[0].uri.clone(), resources.all[0].draft);
@@ -81,6 +96,17 @@ impl<'v> Resources<'v> {
 
     pub(super) fn root(&self) -> Place<'v> {
         Place { value: self.all[0].root, resource: 0 }
+    }
+
+    /// Returns the schema itself, and then the referenced documents.
+    pub(super) fn documents(&self) -> impl Iterator<Item = Place<'v>> {
+        let documents = self.all.iter().enumerate().filter(|(index, resource)| resource.document == *index);
+        documents.map(|(resource, found)| Place { value: found.root, resource })
+    }
+
+    /// Returns whether a place is a whole resource.
+    pub(super) fn is_root(&self, place: Place<'v>) -> bool {
+        std::ptr::eq(self.all[place.resource].root, place.value)
     }
 
     pub(super) fn draft(&self, place: Place<'v>) -> Draft {
@@ -114,6 +140,14 @@ impl<'v> Resources<'v> {
         let (uri, name) = (resolve(&current.uri, address), resolve("", address));
         let resource = self.by_name.get(&uri).or_else(|| self.by_name.get(&name)).or_else(|| self.by_id.get(&uri));
         Ok(resource.and_then(|resource| self.fragment(*resource, &fragment)))
+    }
+
+    /// Returns the places that a dynamic reference to an anchor may mean, depending on how it is reached.
+    pub(super) fn dynamic(&self, anchor: &str, budget: &mut Budget) -> Result<Vec<Place<'v>>, Error> {
+        budget.spend(self.all.len())?;
+        let keyword = if anchor.is_empty() { "$recursiveAnchor" } else { "$dynamicAnchor" };
+        let places = (0..self.all.len()).filter_map(|resource| self.fragment(resource, anchor));
+        Ok(places.filter(|place| place.value.get(keyword).is_some()).collect())
     }
 
     fn add_document(&mut self, root: &'v Value, uri: &str, draft: Draft, budget: &mut Budget) -> Result<(), Error> {

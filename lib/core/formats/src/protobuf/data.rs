@@ -1,179 +1,112 @@
-//! The messages of a Protobuf schema with all names resolved, which is what `decode` and `encode` need.
+//! Protobuf's data, in the standard JSON mapping. Fields are printed with the names of the `.proto` file, and 64-bit
+//! integers as numbers, because filters and masks rely on both. Extensions and unknown fields are skipped.
 //!
-//! Fields have the names of the `.proto` file, and `encode` also takes their JSON names.
-//! Groups and extensions are treated like unknown fields.
+//! `prost-reflect` reads and writes the binary encoding, and converts the well-known types that have a text of their own.
+//! `decode` and `encode` walk the fields themselves. The crate's walk has no limits, names no field in its errors, rounds
+//! `9007199254740993.0`, refuses Java's largest float, and fails on an `Any` of a type that the schema lacks.
 
 mod decode;
 mod encode;
+mod pool;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+use prost_reflect::{DescriptorPool, MessageDescriptor};
 
 use super::Schema;
-use super::index::{Definition, Id, Index, Resolved};
-use super::syntax::{self, Encoding, Label, Scalar};
+use super::syntax::File;
+use crate::data::{Fit, Mismatch, put_zigzag, take_zigzag};
 use crate::error::Error;
 use crate::limits::{Budget, Limits};
 
-/// The messages and enums that a file declares or uses.
-#[derive(Debug, Default)]
-pub(crate) struct Types {
-    messages: BTreeMap<Id, Message>,
-    enums: BTreeMap<Id, Vec<(i32, String)>>,
-    /// The file's own messages, by Confluent's message indexes.
-    roots: BTreeMap<Vec<i64>, Id>,
-}
-
+/// The messages that a record may hold, by Confluent's message indexes.
 #[derive(Debug)]
-struct Message {
-    name: String,
-    fields: Vec<Field>,
-    /// The index of the field with each number.
-    numbers: BTreeMap<u64, usize>,
-}
+pub(crate) struct Types(BTreeMap<Vec<i64>, MessageDescriptor>);
 
-#[derive(Debug)]
-struct Field {
-    name: String,
-    /// The name in Protobuf's JSON mapping, unless a field is declared with that name or an earlier one has it.
-    json_name: Option<String>,
-    number: u64,
-    item: Item,
-    shape: Shape,
-    oneof: Option<usize>,
+/// The JSON of a message type.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    /// An object with its fields. It also serves for a `Text` or an `Any` that has no standard form, such as the year 10000.
+    Fields,
+    /// Its only field.
+    Wrapper,
+    /// A string.
+    Text,
+    /// Any JSON of the right type.
+    Free,
+    /// The packed message, with its `@type`.
+    Any,
 }
-
-/// The type of one value of a field.
-#[derive(Debug, Clone, Copy)]
-enum Item {
-    Scalar(Scalar),
-    Enum(Id),
-    Message(Id),
-}
-
-#[derive(Debug, Clone, Copy)]
-enum Shape {
-    /// A proto3 field that is left out when it is zero.
-    Implicit,
-    Optional,
-    Required,
-    Repeated {
-        is_packed: bool,
-    },
-    /// A map with keys of this type.
-    Map(Scalar),
-}
-
-/// The wire type of everything that has a length.
-const SIZED: u64 = 2;
 
 impl Schema {
     pub(crate) fn types(&self, limits: &Limits) -> Result<Types, Error> {
         let budget = &mut Budget::new(limits);
-        let (index, mut types) = (self.index(budget)?, Types::default());
-        let mut scopes = vec![(index.package, &self.file.declarations, Vec::new())];
-        while let Some((scope, declarations, path)) = scopes.pop() {
+        let (pool, file) = (self.pool(budget)?, self.file_of_records());
+        let prefix = file.package.as_ref().map_or_else(String::new, |package| format!("{package}."));
+        let (mut scopes, mut roots) = (vec![(prefix, &file.declarations, Vec::new())], BTreeMap::new());
+        while let Some((prefix, declarations, path)) = scopes.pop() {
             for (position, message) in (0..).zip(&declarations.messages) {
-                let (id, path) = (index.declared(scope, &message.name), [path.as_slice(), &[position]].concat());
-                budget.spend(path.len())?;
-                types.roots.insert(path.clone(), id);
-                scopes.push((id, &message.declarations, path));
+                let (name, path) = (format!("{prefix}{}", message.name), [path.as_slice(), &[position]].concat());
+                budget.spend(path.len() + name.len() / 8)?;
+                // A stored file may define a name twice, and the last definition need not be a message.
+                roots.extend(pool.get_message_by_name(&name).map(|found| (path.clone(), found)));
+                scopes.push((format!("{name}."), &message.declarations, path));
             }
         }
-        let mut pending: Vec<Id> = types.roots.values().copied().collect();
-        while let Some(id) = pending.pop() {
-            match index.definition(id) {
-                Definition::Message(message, _) if !types.messages.contains_key(&id) => {
-                    let message = resolve(&index, id, message, self.file.is_proto3(), budget)?;
-                    pending.extend(message.fields.iter().filter_map(|field| match field.item {
-                        Item::Enum(id) | Item::Message(id) => Some(id),
-                        Item::Scalar(_) => None,
-                    }));
-                    types.messages.insert(id, message);
-                }
-                Definition::Enum(declared) => {
-                    let values = || declared.values.iter().map(|value| (value.number, value.name.clone())).collect();
-                    types.enums.entry(id).or_insert_with(values);
-                }
-                _ => {}
-            }
+        Ok(Types(roots))
+    }
+
+    /// Returns the file that message indexes refer to. A file without messages may stand for its only public import.
+    fn file_of_records(&self) -> &File {
+        // Each dependency comes after those that it imports.
+        self.dependencies.iter().rev().fold(&self.file, |file, (path, imported)| {
+            let is_passed_on = file.declarations.messages.is_empty() && file.public_imports == [path.as_str()];
+            if is_passed_on { imported } else { file }
+        })
+    }
+}
+
+impl Types {
+    /// Reads the message indexes. A count of 0 stands for the first message.
+    fn take_indexes(&self, bytes: &mut &[u8]) -> Fit<&MessageDescriptor> {
+        let path: Vec<i64> = match take_zigzag(bytes)? {
+            0 => vec![0],
+            count @ 1..=64 => (0..count).map(|_| take_zigzag(bytes)).collect::<Fit<_>>()?,
+            _ => Vec::new(),
+        };
+        self.0.get(&path).ok_or_else(|| Mismatch::new("the message indexes name no message"))
+    }
+
+    /// Writes the indexes of the message with a full name, or of the first.
+    fn put_indexes(&self, out: &mut Vec<u8>, type_name: Option<&str>) -> Fit<&MessageDescriptor> {
+        let found = self.0.iter().find(|(_, message)| type_name.is_none_or(|name| message.full_name() == name));
+        let absent = || Mismatch::new(format!("the schema has no message {}", type_name.unwrap_or("at all")));
+        let (path, message) = found.ok_or_else(absent)?;
+        let path = if path == &[0] { &[][..] } else { path.as_slice() };
+        put_zigzag(out, path.len() as i64);
+        for index in path {
+            put_zigzag(out, *index);
         }
-        // A stored file may define a name twice, and the last definition need not be a message.
-        types.roots.retain(|_, id| types.messages.contains_key(id));
-        Ok(types)
+        Ok(message)
     }
 }
 
-fn resolve<'f>(
-    index: &Index<'f>,
-    id: Id,
-    message: &'f syntax::Message,
-    is_proto3: bool,
-    budget: &mut Budget,
-) -> Result<Message, Error> {
-    let mut fields = Vec::new();
-    let mut names: BTreeSet<String> = message.all_fields().map(|(field, _)| field.name.clone()).collect();
-    for (field, oneof) in message.all_fields() {
-        budget.spend_on(&field.name)?;
-        let (key, resolved) = match index.resolve_maps(id, &field.field_type, budget)? {
-            Resolved::Map(key, value) => (Some(key), *value),
-            other => (None, other),
-        };
-        let item = match resolved {
-            Resolved::Scalar(scalar) => Item::Scalar(scalar),
-            Resolved::Enum(id) => Item::Enum(id),
-            Resolved::Message(id) => Item::Message(id),
-            Resolved::Group(_) | Resolved::Map(..) | Resolved::Unknown(_) => continue,
-        };
-        let packed = field.options.iter().find(|option| option.is("packed"));
-        let is_packed = packed.map_or(is_proto3, |option| option.value.as_str() == Some("true"));
-        let shape = match (key, field.label) {
-            (Some(key), _) => Shape::Map(key),
-            (_, Some(Label::Repeated)) => Shape::Repeated { is_packed: is_packed && item.wire_type() != SIZED },
-            (_, Some(Label::Required)) => Shape::Required,
-            (_, None) if oneof.is_none() && !matches!(item, Item::Message(_)) => Shape::Implicit,
-            _ => Shape::Optional,
-        };
-        let json_name = json_name(field);
-        let json_name = names.insert(json_name.clone()).then_some(json_name);
-        let number = field.number.unsigned_abs().into();
-        fields.push(Field { name: field.name.clone(), json_name, number, item, shape, oneof });
-    }
-    fields.sort_by_key(|field| field.number);
-    let numbers = fields.iter().enumerate().map(|(position, field)| (field.number, position)).collect();
-    Ok(Message { name: index.full_name(id, budget)?.trim_start_matches('.').to_owned(), fields, numbers })
-}
-
-/// Returns the option `json_name`, or else protoc's default: `item_count` has `itemCount`.
-fn json_name(field: &syntax::Field) -> String {
-    if let Some(name) = field.options.iter().find(|option| option.is("json_name")).and_then(|one| one.value.as_str()) {
-        return name.to_owned();
-    }
-    let mut parts = field.name.split('_');
-    let mut name = parts.next().unwrap_or_default().to_owned();
-    for mut letters in parts.map(str::chars) {
-        name.extend(letters.next().map(|first| first.to_ascii_uppercase()));
-        name.push_str(letters.as_str());
-    }
-    name
-}
-
-impl Field {
-    fn is_named(&self, key: &str) -> bool {
-        self.name == key || self.json_name.as_deref() == Some(key)
-    }
-}
-
-impl Item {
-    fn wire_type(self) -> u64 {
-        match self {
-            Self::Enum(_) => 0,
-            Self::Message(_) => SIZED,
-            Self::Scalar(scalar) => match scalar.encoding {
-                Encoding::Varint | Encoding::Zigzag => 0,
-                Encoding::Fixed64 | Encoding::Double => 1,
-                Encoding::Bytes => SIZED,
-                Encoding::Fixed32 | Encoding::Float => 5,
-            },
+impl Form {
+    fn of(message: &MessageDescriptor) -> Self {
+        match message.full_name().strip_prefix("google.protobuf.") {
+            Some("Any") => Self::Any,
+            Some("Timestamp" | "Duration" | "FieldMask") => Self::Text,
+            Some("Struct" | "Value" | "ListValue") => Self::Free,
+            Some(
+                "BoolValue" | "BytesValue" | "DoubleValue" | "FloatValue" | "Int32Value" | "Int64Value" | "StringValue"
+                | "UInt32Value" | "UInt64Value",
+            ) => Self::Wrapper,
+            _ => Self::Fields,
         }
     }
+}
+
+/// Returns the message that an `Any` names.
+fn packed_type(pool: &DescriptorPool, type_url: &str) -> Option<MessageDescriptor> {
+    pool.get_message_by_name(type_url.rsplit_once('/')?.1)
 }

@@ -11,7 +11,7 @@ use crate::limits::Budget;
 /// An index into [`Index::nodes`].
 pub(super) type Id = usize;
 
-const ROOT: Id = 0;
+pub(super) const ROOT: Id = 0;
 
 pub(super) struct Index<'f> {
     nodes: Vec<Node<'f>>,
@@ -28,6 +28,8 @@ struct Node<'f> {
     definition: Definition<'f>,
     /// Whether the schema's own file defines it.
     is_own: bool,
+    /// Whether the file that defines it is proto3.
+    is_proto3: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -57,13 +59,17 @@ impl<'f> Index<'f> {
         own: &'f File,
         budget: &mut Budget,
     ) -> Result<Self, Error> {
-        let root =
-            Node { name: "", parent: ROOT, children: BTreeMap::new(), definition: Definition::Package, is_own: false };
-        let mut index = Self { nodes: vec![root], package: ROOT, duplicate: None };
+        let mut index = Self { nodes: vec![Node::package("", ROOT)], package: ROOT, duplicate: None };
         for (file, is_own) in others.map(|file| (file, false)).chain([(own, true)]) {
             let parts = file.package.iter().flat_map(|package| package.split('.'));
             index.package = parts.fold(ROOT, |parent, part| index.add(parent, part));
-            index.declare(index.package, &file.declarations, file.declarations.nested(), is_own, budget)?;
+            index.declare(
+                index.package,
+                &file.declarations,
+                file.declarations.nested(),
+                (is_own, file.is_proto3()),
+                budget,
+            )?;
         }
         Ok(index)
     }
@@ -74,6 +80,14 @@ impl<'f> Index<'f> {
 
     pub(super) fn is_own(&self, id: Id) -> bool {
         self.nodes[id].is_own
+    }
+
+    pub(super) fn is_proto3(&self, id: Id) -> bool {
+        self.nodes[id].is_proto3
+    }
+
+    pub(super) fn children(&self, scope: Id) -> impl Iterator<Item = (&'f str, Id)> {
+        self.nodes[scope].children.iter().map(|(name, id)| (*name, *id))
     }
 
     pub(super) fn parent(&self, id: Id) -> Id {
@@ -188,7 +202,7 @@ impl<'f> Index<'f> {
         scope: Id,
         declarations: &'f Declarations,
         messages: impl Iterator<Item = &'f Message>,
-        is_own: bool,
+        (is_own, is_proto3): (bool, bool),
         budget: &mut Budget,
     ) -> Result<(), Error> {
         let extensions =
@@ -200,10 +214,11 @@ impl<'f> Index<'f> {
             budget.spend_on(name)?;
             let id = self.add(scope, name);
             self.duplicate = self.duplicate.or(self.nodes[id].is_own.then_some(id));
-            (self.nodes[id].definition, self.nodes[id].is_own) = (definition, is_own);
+            let node = &mut self.nodes[id];
+            (node.definition, node.is_own, node.is_proto3) = (definition, is_own, is_proto3);
             if let Definition::Message(message, _) = definition {
                 budget.spend(message.all_fields().count() / 8)?;
-                self.declare(id, &message.declarations, message.nested(), is_own, budget)?;
+                self.declare(id, &message.declarations, message.nested(), (is_own, is_proto3), budget)?;
             }
         }
         Ok(())
@@ -213,15 +228,22 @@ impl<'f> Index<'f> {
         let next = self.nodes.len();
         let id = *self.nodes[parent].children.entry(name).or_insert(next);
         if id == next {
-            self.nodes.push(Node {
-                name,
-                parent,
-                children: BTreeMap::new(),
-                definition: Definition::Package,
-                is_own: false,
-            });
+            self.nodes.push(Node::package(name, parent));
         }
         id
+    }
+}
+
+impl<'f> Node<'f> {
+    fn package(name: &'f str, parent: Id) -> Self {
+        Self {
+            name,
+            parent,
+            children: BTreeMap::new(),
+            definition: Definition::Package,
+            is_own: false,
+            is_proto3: false,
+        }
     }
 }
 

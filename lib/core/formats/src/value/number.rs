@@ -39,6 +39,18 @@ impl Number {
         (mantissa.starts_with('-') && !digits.is_empty(), digits, i64::from(exponent) - fraction.len() as i64)
     }
 
+    /// Returns the number times ten to the power of `places`, if that is a whole number of at most `digits_max` digits.
+    pub(crate) fn shifted(&self, places: i64, digits_max: usize) -> Option<String> {
+        let (is_negative, all, exponent) = self.decimal();
+        let digits = all.trim_end_matches('0');
+        if digits.is_empty() {
+            return Some("0".to_owned());
+        }
+        let zeros = usize::try_from(exponent + (all.len() - digits.len()) as i64 + places).ok()?;
+        let sign = if is_negative { "-" } else { "" };
+        (digits.len() + zeros <= digits_max).then(|| format!("{sign}{digits}{}", "0".repeat(zeros)))
+    }
+
     /// Returns the text of Java's `BigDecimal`, which Confluent uses for JSON Schema.
     pub(crate) fn as_big_decimal(&self) -> String {
         let (negative, digits, exponent) = self.decimal();

@@ -2,20 +2,34 @@
 //! Jackson.
 
 use super::{Number, Object, Value};
-use crate::error::Error;
+use crate::data::DEPTH_MAX;
+use crate::error::{Error, excerpt};
 use crate::limits::{Limit, Limits};
 
 /// Jackson's bound on the length of a number.
-const NUMBER_BYTES_MAX: usize = 1000;
+pub(crate) const NUMBER_BYTES_MAX: usize = 1000;
 
 /// Parses standard JSON.
 pub(crate) fn parse(text: &str, limits: &Limits) -> Result<Value, Error> {
-    Parser { text, at: 0, depth_max: limits.depth_max, allows_comments: false }.document()
+    Parser { text, at: 0, depth_max: limits.depth_max, allows_comments: false, has_unique_keys: false }.document()
 }
 
 /// Parses JSON with Java's comments, as Avro's parser does.
 pub(crate) fn parse_with_comments(text: &str, limits: &Limits) -> Result<Value, Error> {
-    Parser { text, at: 0, depth_max: limits.depth_max, allows_comments: true }.document()
+    Parser { text, at: 0, depth_max: limits.depth_max, allows_comments: true, has_unique_keys: false }.document()
+}
+
+/// Parses the JSON of a message that will be encoded. A repeated key is refused, because one of its values would be lost.
+pub(crate) fn parse_with_unique_keys(text: &str) -> Result<Value, Error> {
+    parse_data(text, true)
+}
+
+pub(super) fn parse_data(text: &str, has_unique_keys: bool) -> Result<Value, Error> {
+    let parser = Parser { text, at: 0, depth_max: DEPTH_MAX, allows_comments: false, has_unique_keys };
+    parser.document().map_err(|error| match error {
+        Error::Limit { max, .. } => Error::invalid(format!("the JSON is nested more than {max} levels deep")),
+        invalid => invalid,
+    })
 }
 
 struct Parser<'t> {
@@ -23,6 +37,7 @@ struct Parser<'t> {
     at: usize,
     depth_max: usize,
     allows_comments: bool,
+    has_unique_keys: bool,
 }
 
 impl<'t> Parser<'t> {
@@ -59,7 +74,12 @@ impl<'t> Parser<'t> {
             if !self.take_token(":") {
                 return Err(self.expected("':'"));
             }
-            members.insert(key, self.value(depth)?);
+            if let (position, Some(_)) = members.insert_full(key, self.value(depth)?)
+                && self.has_unique_keys
+            {
+                let key = excerpt(&members.keys()[position]);
+                return Err(Error::invalid(format!("{key}: is given twice; leave one out")));
+            }
         }
         members.shrink_to_fit();
         Ok(Value::Object(members.into()))

@@ -2,15 +2,12 @@
 //! `OTTLA_FUZZ_FACTOR=100` tries more schemas.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Seek, Write};
-use std::path::Path;
 
 use ottla_formats::{Format, Output, Schema};
-use ottla_harness::java::{self, Jars};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::generate::Draw;
-use crate::{parse, reasons};
+use crate::{ask_java, parse, reasons};
 
 /// Two versions of a schema, as texts and parsed.
 struct Case {
@@ -39,21 +36,6 @@ fn cases(format: Format, generate: fn(Draw) -> String) -> Vec<Case> {
     (0..500 * factor).map(case).collect()
 }
 
-/// Returns the witness's answer to each question.
-fn ask(format: Format, questions: impl Iterator<Item = Value>) -> Vec<Value> {
-    let mut input = tempfile::tempfile().unwrap();
-    let count = questions.map(|question| input.write_all(format!("{question}\n").as_bytes()).unwrap()).count();
-    input.rewind().unwrap();
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/formats/Witness.java");
-    let output =
-        java::compiled(Jars::Formats, &[source], "Witness").unwrap().arg(format.name()).stdin(input).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let answers: Vec<Value> =
-        serde_json::Deserializer::from_slice(&output.stdout).into_iter().map(Result::unwrap).collect();
-    assert_eq!(answers.len(), count);
-    answers
-}
-
 /// Fails unless exactly these outcomes occurred, each at least so often. Fewer would mean that the cases prove little.
 fn check_outcomes(outcomes: &BTreeMap<String, Vec<&Case>>, expected: &[(&str, usize)]) {
     println!("{:?}", Vec::from_iter(outcomes.iter().map(|(outcome, cases)| (outcome, cases.len()))));
@@ -70,7 +52,7 @@ fn check_outcomes(outcomes: &BTreeMap<String, Vec<&Case>>, expected: &[(&str, us
 #[ignore = "needs java"]
 fn avro_agrees_with_java_on_texts_and_reasons_and_java_reads_what_is_compatible() {
     let cases = cases(Format::Avro, Draw::avro);
-    let answers = ask(Format::Avro, cases.iter().map(|case| json!(case.texts)));
+    let answers = ask_java("Witness", "AVRO", cases.iter().map(|case| json!(case.texts)));
     let mut outcomes: BTreeMap<String, Vec<&Case>> = BTreeMap::new();
     for (case, answer) in cases.iter().zip(answers) {
         assert_eq!(case.reader.canonical(), answer["canonical"].as_str().unwrap());
@@ -99,7 +81,8 @@ fn avro_agrees_with_java_on_texts_and_reasons_and_java_reads_what_is_compatible(
 fn java_loads_our_descriptors_and_reads_what_is_compatible() {
     let cases = cases(Format::Protobuf, Draw::protobuf);
     let serialized = |schema: &Schema| schema.render(Output::Serialized).unwrap();
-    let answers = ask(Format::Protobuf, cases.iter().map(|case| json!([&case.reader, &case.writer].map(serialized))));
+    let answers =
+        ask_java("Witness", "PROTOBUF", cases.iter().map(|case| json!([&case.reader, &case.writer].map(serialized))));
     let mut outcomes: BTreeMap<String, Vec<&Case>> = BTreeMap::new();
     for (case, answer) in cases.iter().zip(answers) {
         let returned = parse(Format::Protobuf, answer["descriptor"].as_str().unwrap(), &[]);

@@ -11,8 +11,14 @@ mod hostile;
 
 mod generate;
 mod laws;
+mod reference;
+
+use std::io::{Seek, Write};
+use std::path::Path;
 
 use ottla_formats::{Budget, Dependency, Error, Format, Limits, Policy, Schema, Validation};
+use ottla_harness::java::{self, Jars};
+use serde_json::Value;
 
 fn try_parse(format: Format, text: &str, dependencies: &[&str], validation: Validation) -> Result<Schema, Error> {
     let dependencies: Vec<_> = dependencies.iter().map(|text| Dependency { name: "other", text }).collect();
@@ -34,6 +40,20 @@ fn a_schema_may_begin_with_a_byte_order_mark() {
 fn reasons(reader: &Schema, writer: &Schema) -> String {
     let reasons = reader.reads(writer, Policy::Strict, &mut Budget::new(&Limits::default())).unwrap();
     Vec::from_iter(reasons.iter().map(|reason| format!("{} {}", reason.rule, reason.path))).join(", ")
+}
+
+/// Returns a Java program's answer to each question.
+fn ask_java(class: &str, task: &str, questions: impl Iterator<Item = Value>) -> Vec<Value> {
+    let mut input = tempfile::tempfile().unwrap();
+    let count = questions.map(|question| input.write_all(format!("{question}\n").as_bytes()).unwrap()).count();
+    input.rewind().unwrap();
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/formats/{class}.java"));
+    let output = java::compiled(Jars::Formats, &[source], class).unwrap().arg(task).stdin(input).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let answers: Vec<Value> =
+        serde_json::Deserializer::from_slice(&output.stdout).into_iter().map(Result::unwrap).collect();
+    assert_eq!(answers.len(), count);
+    answers
 }
 
 /// Returns the rows of a table: its lines without comments, split at `|`.

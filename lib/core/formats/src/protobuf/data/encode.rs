@@ -1,143 +1,208 @@
-//! Encodes a Protobuf message as the generated code of Java does: fields by number, and zeros without presence left out.
+//! Turns JSON into the bytes that Java's generated code writes: fields by number, and zeros without presence left out.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 
-use super::{Field, Id, Item, SIZED, Shape, Types};
-use crate::data::{self, Fit, Meter, Mismatch, put_zigzag, to_float, to_integer};
-use crate::protobuf::syntax::Scalar;
-use crate::protobuf::write_varint;
-use crate::value::Value;
+use base64::Engine;
+use base64::engine::general_purpose::{STANDARD_PAD_INDIFFERENT, URL_SAFE_PAD_INDIFFERENT};
+use prost_reflect::prost::Message;
+use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, Value as Item};
+
+use super::{Form, Types, packed_type, pool};
+use crate::data::{self, Fit, Meter, Mismatch, to_float, to_integer};
+use crate::value::{Object, Value};
 
 impl Types {
     pub(crate) fn encode(&self, value: &Value, type_name: Option<&str>, meter: &mut Meter) -> Fit<Vec<u8>> {
-        let is_wanted = |id: &Id| type_name.is_none_or(|name| self.messages[id].name == name);
-        let absent = || Mismatch::new(format!("the schema has no message {}", type_name.unwrap_or("at all")));
-        let (path, id) = self.roots.iter().find(|(_, id)| is_wanted(id)).ok_or_else(absent)?;
-        let (mut out, path) = (Vec::new(), if path == &[0] { &[][..] } else { path.as_slice() });
-        put_zigzag(&mut out, path.len() as i64);
-        for index in path {
-            put_zigzag(&mut out, *index);
-        }
-        out.extend(self.message_bytes(*id, value, meter, 0)?);
+        let mut out = Vec::new();
+        let root = self.put_indexes(&mut out, type_name)?;
+        message(root, value, meter, 0)?.encode(&mut out).expect("a vector grows");
         Ok(out)
     }
+}
 
-    fn message_bytes(&self, id: Id, value: &Value, meter: &mut Meter, depth: usize) -> Fit<Vec<u8>> {
-        let message = &self.messages[&id];
-        let members = value.as_object().ok_or_else(|| Mismatch::must_be(format_args!("a {}", message.name), value))?;
-        meter.spend(message.fields.len() * (1 + members.len() / 16) / 4)?;
-        if let Some(unknown) = members.keys().find(|key| message.fields.iter().all(|field| !field.is_named(key))) {
-            let known = data::listed(message.fields.iter().map(|field| field.name.as_str()));
-            return Err(Mismatch::new(format!("is not in the schema, whose fields are {known}")).in_field(unknown));
+fn message(descriptor: &MessageDescriptor, value: &Value, meter: &mut Meter, depth: usize) -> Fit<DynamicMessage> {
+    match (Form::of(descriptor), value) {
+        (Form::Free, _) => check_free(value, meter).and_then(|()| standard(descriptor, value)),
+        (Form::Text, Value::String(text)) if descriptor.name() != "FieldMask" && is_rounded(text) => {
+            Err(Mismatch::must_be("a time with at most 9 places, and no leap second", value))
         }
-        let (mut out, mut oneofs) = (Vec::new(), BTreeMap::new());
-        for field in message.numbers.values().map(|position| &message.fields[*position]) {
-            let alias = field.json_name.as_deref().filter(|name| members.contains_key(*name));
-            let key = alias.unwrap_or(&field.name);
-            let is_repeated = alias.is_some() && members.contains_key(&field.name);
-            let written = match members.get(key).filter(|value| **value != Value::Null) {
-                _ if is_repeated => Err(Mismatch::new(format!("is the same field as {}; give only one", field.name))),
-                None if matches!(field.shape, Shape::Required) => Err(Mismatch::new("is required, and missing")),
-                None => Ok(()),
-                Some(value) => match field.oneof.and_then(|oneof| oneofs.insert(oneof, &field.name)) {
-                    Some(other) => Err(Mismatch::new(format!("excludes {other}, which is in the same oneof"))),
-                    None => self.write_field(&mut out, field, value, meter, depth + 1),
-                },
-            };
-            written.map_err(|why| why.in_field(key))?;
+        (Form::Text, Value::String(_)) => standard(descriptor, value),
+        (Form::Any, Value::Object(members)) if members.contains_key("@type") => any(descriptor, members, meter, depth),
+        (_, Value::Object(members)) => fields(descriptor, members, meter, depth),
+        (Form::Wrapper, _) if let Some(only) = descriptor.get_field(1) => {
+            let mut message = DynamicMessage::new(descriptor.clone());
+            set(&mut message, &only, value, meter, depth).map(|()| message)
         }
-        Ok(out)
-    }
-
-    fn write_field(&self, out: &mut Vec<u8>, field: &Field, value: &Value, meter: &mut Meter, depth: usize) -> Fit<()> {
-        let wire_type = field.item.wire_type();
-        match (field.shape, value) {
-            (Shape::Repeated { is_packed }, Value::Array(items)) => {
-                let mut packed = Vec::new();
-                for (index, item) in items.iter().enumerate() {
-                    let content = self.content(field.item, item, meter, depth + 1).map_err(|why| why.in_item(index))?;
-                    if is_packed { packed.extend(content) } else { put(out, field.number, wire_type, &content) }
-                }
-                if !packed.is_empty() {
-                    put(out, field.number, SIZED, &packed);
-                }
-            }
-            (Shape::Map(key_type), Value::Object(members)) => {
-                for (name, value) in members.iter() {
-                    let flag = name.parse().ok().filter(|_| key_type.keyword == "bool");
-                    let key = flag.map_or_else(|| Value::String(name.clone()), Value::Bool);
-                    let mut entry = Vec::new();
-                    for (number, item, part) in [(1, Item::Scalar(key_type), &key), (2, field.item, value)] {
-                        let content = self.content(item, part, meter, depth + 1).map_err(|why| why.in_field(name))?;
-                        put(&mut entry, number, item.wire_type(), &content);
-                    }
-                    put(out, field.number, SIZED, &entry);
-                }
-            }
-            (Shape::Repeated { .. }, _) => return Err(Mismatch::must_be("an array", value)),
-            (Shape::Map(_), _) => return Err(Mismatch::must_be("an object", value)),
-            (shape, _) => {
-                let content = self.content(field.item, value, meter, depth)?;
-                let is_zero = if wire_type == SIZED { content.is_empty() } else { content.iter().all(|one| *one == 0) };
-                if !(is_zero && matches!(shape, Shape::Implicit)) {
-                    put(out, field.number, wire_type, &content);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns one value without its key and length.
-    fn content(&self, item: Item, value: &Value, meter: &mut Meter, depth: usize) -> Fit<Vec<u8>> {
-        meter.enter(depth)?;
-        match item {
-            Item::Message(id) => self.message_bytes(id, value, meter, depth),
-            Item::Scalar(scalar) => scalar_bytes(scalar, value),
-            Item::Enum(id) => {
-                let values = &self.enums[&id];
-                meter.spend(values.len() / 64)?;
-                let named = values.iter().find(|(_, name)| value.as_str() == Some(name)).map(|(number, _)| *number);
-                let one_of = || format!("one of {}", data::listed(values.iter().map(|(_, name)| name.as_str())));
-                let number = named.or_else(|| to_integer(value, "an enum", false).ok());
-                Ok(varint(number.ok_or_else(|| Mismatch::must_be(one_of(), value))?.into()))
-            }
-        }
+        _ => Err(Mismatch::must_be(format_args!("a {}", descriptor.full_name()), value)),
     }
 }
 
-fn scalar_bytes(scalar: Scalar, value: &Value) -> Fit<Vec<u8>> {
-    let (keyword, mut out) = (scalar.keyword, Vec::new());
-    match (keyword, value) {
-        ("double", _) => out.extend(to_float::<f64>(value)?.to_le_bytes()),
-        ("float", _) => out.extend(to_float::<f32>(value)?.to_le_bytes()),
-        ("int64", _) => out = varint(to_integer(value, keyword, true)?),
-        ("int32", _) => out = varint(to_integer::<i32>(value, keyword, true)?.into()),
-        ("uint64", _) => write_varint(&mut out, to_integer(value, keyword, true)?),
-        ("uint32", _) => write_varint(&mut out, to_integer::<u32>(value, keyword, true)?.into()),
-        ("sint64", _) => put_zigzag(&mut out, to_integer(value, keyword, true)?),
-        ("sint32", _) => put_zigzag(&mut out, to_integer::<i32>(value, keyword, true)?.into()),
-        ("fixed64", _) => out.extend(to_integer::<u64>(value, keyword, true)?.to_le_bytes()),
-        ("fixed32", _) => out.extend(to_integer::<u32>(value, keyword, true)?.to_le_bytes()),
-        ("sfixed64", _) => out.extend(to_integer::<i64>(value, keyword, true)?.to_le_bytes()),
-        ("sfixed32", _) => out.extend(to_integer::<i32>(value, keyword, true)?.to_le_bytes()),
-        ("bool", Value::Bool(flag)) => out.push((*flag).into()),
-        ("string", Value::String(text)) => out.extend(text.bytes()),
-        ("bytes", _) => out = data::to_bytes(value)?,
-        _ => return Err(Mismatch::must_be(format_args!("a {keyword}"), value)),
-    }
-    Ok(out)
+/// Lets the crate convert a well-known type.
+fn standard(descriptor: &MessageDescriptor, value: &Value) -> Fit<DynamicMessage> {
+    let message = serde_json::from_str::<serde_json::Value>(&value.to_json())
+        .and_then(|json| DynamicMessage::deserialize(descriptor.clone(), json));
+    let rule = || Mismatch::must_be(format_args!("a {}", descriptor.full_name()), value);
+    message.map_err(|error| rule().with_advice(&crate::excerpt(&error.to_string())))
 }
 
-fn varint(value: i64) -> Vec<u8> {
-    let mut out = Vec::new();
-    write_varint(&mut out, value.cast_unsigned());
-    out
+/// Returns whether a timestamp or a duration is more exact than its message.
+fn is_rounded(text: &str) -> bool {
+    let places = text.split_once('.').map_or("", |(_, rest)| rest).bytes().take_while(u8::is_ascii_digit);
+    text.get(16..19) == Some(":60") || places.skip(9).any(|digit| digit != b'0')
 }
 
-fn put(out: &mut Vec<u8>, number: u64, wire_type: u64, content: &[u8]) {
-    write_varint(out, number << 3 | wire_type);
-    if wire_type == SIZED {
-        write_varint(out, content.len() as u64);
+/// Checks the size of free JSON, and its numbers, which all become doubles.
+fn check_free(value: &Value, meter: &mut Meter) -> Fit<()> {
+    meter.spend(1)?;
+    match value {
+        Value::Number(_) => to_float::<f64>(value, "a double").map(drop),
+        Value::Array(items) => items
+            .iter()
+            .enumerate()
+            .try_for_each(|(index, one)| check_free(one, meter).map_err(|why| why.in_item(index))),
+        Value::Object(members) => {
+            members.iter().try_for_each(|(name, one)| check_free(one, meter).map_err(|why| why.in_field(name)))
+        }
+        _ => Ok(()),
     }
-    out.extend(content);
+}
+
+fn any(descriptor: &MessageDescriptor, members: &Object, meter: &mut Meter, depth: usize) -> Fit<DynamicMessage> {
+    let mut members = members.clone();
+    let url = members.shift_remove("@type").expect("the caller has found it");
+    let unknown = || Mismatch::must_be("the URL of a message that the schema or its references define", &url);
+    let packed = url.as_str().and_then(|url| packed_type(descriptor.parent_pool(), url));
+    let (packed, content) = (packed.ok_or_else(|| unknown().in_field("@type"))?, Value::Object(members.into()));
+    meter.enter(depth + 1)?;
+    let bytes = match (Form::of(&packed), content.as_member()) {
+        (Form::Fields, _) => message(&packed, &content, meter, depth + 1)?,
+        (_, Some(("value", value))) => {
+            message(&packed, value, meter, depth + 1).map_err(|why| why.in_field("value"))?
+        }
+        _ => return Err(Mismatch::new("must have only @type and value, because its type is a well-known one")),
+    };
+    let parts = [("type_url".to_owned(), url), ("value".to_owned(), data::from_bytes(&bytes.encode_to_vec()))];
+    fields(descriptor, &Object::from(parts), meter, depth)
+}
+
+fn fields(descriptor: &MessageDescriptor, members: &Object, meter: &mut Meter, depth: usize) -> Fit<DynamicMessage> {
+    let mut message = DynamicMessage::new(descriptor.clone());
+    for (key, value) in members {
+        let Some(field) = descriptor.get_field_by_name(key).or_else(|| descriptor.get_field_by_json_name(key)) else {
+            return Err(Mismatch::not_a_field(key, descriptor.descriptor_proto().field.iter().map(|one| one.name())));
+        };
+        let oneof = field.containing_oneof();
+        meter.spend(oneof.as_ref().map_or(0, |oneof| oneof.fields().len() / 4))?;
+        let written = if key != field.name() && members.contains_key(field.name()) {
+            Err(Mismatch::new(format!("is the same field as {}; give only one", field.name())))
+        } else if *value == Value::Null && !holds_null(&field) {
+            Ok(())
+        } else if let Some(other) = oneof.and_then(|oneof| oneof.fields().find(|other| message.has_field(other))) {
+            Err(Mismatch::new(format!("excludes {}, which is in the same oneof", other.name())))
+        } else {
+            set(&mut message, &field, value, meter, depth + 1)
+        };
+        written.map_err(|why| why.in_field(key))?;
+    }
+    meter.spend(descriptor.fields().len() / 4)?;
+    match descriptor.fields().find(|field| field.is_required() && !message.has_field(field)) {
+        Some(missing) => Err(Mismatch::new("is required, and missing").in_field(missing.name())),
+        None => Ok(message),
+    }
+}
+
+/// Returns whether `null` is a value of the field, rather than its absence.
+fn holds_null(field: &FieldDescriptor) -> bool {
+    let type_name = field.field_descriptor_proto().type_name();
+    !field.is_list() && [".google.protobuf.Value", ".google.protobuf.NullValue"].contains(&type_name)
+}
+
+fn set(
+    message: &mut DynamicMessage,
+    field: &FieldDescriptor,
+    value: &Value,
+    meter: &mut Meter,
+    depth: usize,
+) -> Fit<()> {
+    let kind = field.kind();
+    let converted = match (pool::entry_fields(&kind), value) {
+        (Some(parts), Value::Object(members)) => {
+            let mut convert = |key, value| entry(&parts, key, value, meter, depth + 1).map_err(|why| why.in_field(key));
+            Item::List(members.iter().map(|(key, value)| convert(key, value)).collect::<Fit<_>>()?)
+        }
+        (Some(_), _) => return Err(Mismatch::must_be("an object", value)),
+        (None, Value::Array(items)) if field.is_list() => {
+            let convert = |(index, one)| item(&kind, one, meter, depth + 1).map_err(|why| why.in_item(index));
+            Item::List(items.iter().enumerate().map(convert).collect::<Fit<_>>()?)
+        }
+        (None, _) if field.is_list() => return Err(Mismatch::must_be("an array", value)),
+        (None, _) => item(&kind, value, meter, depth)?,
+    };
+    let is_zero = match converted {
+        Item::F32(number) => number.to_bits() == 0,
+        Item::F64(number) => number.to_bits() == 0,
+        Item::EnumNumber(number) => number == 0,
+        Item::List(_) | Item::Message(_) => false,
+        _ => converted.is_default(&kind),
+    };
+    if !(is_zero && pool::is_implicit(field)) {
+        message.set_field(field, converted);
+    }
+    Ok(())
+}
+
+fn entry(
+    parts: &(FieldDescriptor, FieldDescriptor),
+    key: &str,
+    value: &Value,
+    meter: &mut Meter,
+    depth: usize,
+) -> Fit<Item> {
+    let mut entry = DynamicMessage::new(parts.0.parent_message().clone());
+    let typed = match Value::parse(key) {
+        _ if parts.0.kind() == Kind::String => Value::String(key.to_owned()),
+        // With a second spelling, two keys could be the same.
+        Ok(Value::Number(number)) if number.as_str() == key && number.is_integer() && key != "-0" => {
+            Value::Number(number)
+        }
+        Ok(Value::Bool(flag)) if key == flag.to_string() => Value::Bool(flag),
+        _ => return Err(Mismatch::new(format!("the key must be a plain {:?}", parts.0.kind()))),
+    };
+    set(&mut entry, &parts.0, &typed, meter, depth)?;
+    set(&mut entry, &parts.1, value, meter, depth).map(|()| Item::Message(entry))
+}
+
+fn item(kind: &Kind, value: &Value, meter: &mut Meter, depth: usize) -> Fit<Item> {
+    meter.enter(depth)?;
+    // Any number may be in quotes.
+    let number = || match value.as_str().map(Value::parse) {
+        Some(Ok(number @ Value::Number(_))) => Cow::Owned(number),
+        _ => Cow::Borrowed(value),
+    };
+    Ok(match (kind, value) {
+        (Kind::Int32 | Kind::Sint32 | Kind::Sfixed32, _) => Item::I32(to_integer(&number(), "int32")?),
+        (Kind::Int64 | Kind::Sint64 | Kind::Sfixed64, _) => Item::I64(to_integer(&number(), "int64")?),
+        (Kind::Uint32 | Kind::Fixed32, _) => Item::U32(to_integer(&number(), "uint32")?),
+        (Kind::Uint64 | Kind::Fixed64, _) => Item::U64(to_integer(&number(), "uint64")?),
+        (Kind::Float, _) => Item::F32(to_float(&number(), "a float")?),
+        (Kind::Double, _) => Item::F64(to_float(&number(), "a double")?),
+        (Kind::Bool, Value::Bool(flag)) => Item::Bool(*flag),
+        (Kind::String, Value::String(text)) => Item::String(text.clone()),
+        (Kind::Bool | Kind::String, _) => return Err(Mismatch::must_be(format_args!("a {kind:?}"), value)),
+        (Kind::Bytes, _) => {
+            let decode =
+                |text| STANDARD_PAD_INDIFFERENT.decode(text).or_else(|_| URL_SAFE_PAD_INDIFFERENT.decode(text)).ok();
+            Item::Bytes(
+                value.as_str().and_then(decode).ok_or_else(|| Mismatch::must_be("bytes in base64", value))?.into(),
+            )
+        }
+        (Kind::Message(descriptor), _) => Item::Message(message(descriptor, value, meter, depth)?),
+        (Kind::Enum(symbols), Value::Null) if symbols.full_name() == "google.protobuf.NullValue" => Item::EnumNumber(0),
+        (Kind::Enum(symbols), _) => {
+            let named = value.as_str().and_then(|name| symbols.get_value_by_name(name)).map(|found| found.number());
+            let names = || data::listed(symbols.enum_descriptor_proto().value.iter().map(|one| one.name()));
+            let number = named.or_else(|| to_integer(value, "an enum").ok());
+            Item::EnumNumber(number.ok_or_else(|| Mismatch::must_be(format_args!("one of {}", names()), value))?)
+        }
+    })
 }
