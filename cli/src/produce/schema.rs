@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use clap::Args;
+use clap::{ArgGroup, Args};
 use ottla_client::NewRecord;
 use ottla_console_cluster::services::{Registry, Resolved};
 use ottla_formats::{Codec, Format};
@@ -11,6 +11,7 @@ use ottla_search::{Lookup, SchemaId, Side, encode_with_schema};
 
 /// The options that choose schemas.
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("schemas").args(["value_schema", "key_schema"]).multiple(true))]
 pub(super) struct SchemaOptions {
     /// Read values as JSON, and encode them with this schema: `latest` of the subject TOPIC-value, an id, SUBJECT or
     /// SUBJECT:VERSION.
@@ -25,6 +26,10 @@ pub(super) struct SchemaOptions {
     /// The Protobuf message of keys, if it is not the schema's first.
     #[arg(long, aliases = ["schema-key-type", "key-proto-type"], value_name = "NAME", requires = "key_schema")]
     key_message: Option<String>,
+    /// Read Avro's own JSON encoding, as `kafka-avro-console-consumer` prints it: bytes and decimals have one character
+    /// for each byte.
+    #[arg(long, requires = "schemas")]
+    avro_json: bool,
 }
 
 /// The encoders of the parts that have a schema.
@@ -61,8 +66,10 @@ impl SchemaOptions {
             let Some(choice) = choice else { continue };
             let option = || format!("--{}-schema {choice}", side.name());
             let schema = Box::pin(find(registry, choice, topic, side)).await.with_context(option)?;
-            *encoder = Some(Encoder::new(side, &schema, message.clone()).with_context(option)?);
+            *encoder = Some(Encoder::new(side, &schema, message.clone(), self.avro_json).with_context(option)?);
         }
+        let has_avro = [&encoders.key, &encoders.value].into_iter().flatten().any(|one| one.format == Format::Avro);
+        ensure!(has_avro || !self.avro_json, "--avro-json needs an Avro schema for the keys or the values");
         Ok(encoders)
     }
 }
@@ -83,7 +90,7 @@ impl Encoders {
 }
 
 impl Encoder {
-    fn new(side: Side, schema: &Resolved, message: Option<String>) -> Result<Encoder> {
+    fn new(side: Side, schema: &Resolved, message: Option<String>, is_avro_json: bool) -> Result<Encoder> {
         ensure!(
             message.is_none() || schema.format == Format::Protobuf,
             "--{}-message needs a Protobuf schema (got {})",
@@ -92,6 +99,7 @@ impl Encoder {
         );
         let id = i32::try_from(schema.id).context("the schema's id must fit into four bytes")?;
         let codec = schema.parse().map_err(anyhow::Error::msg)?.into_codec()?;
+        let codec = if is_avro_json { codec.for_avro_json() } else { codec };
         Ok(Encoder { side, id, format: schema.format, codec, message })
     }
 

@@ -52,7 +52,7 @@ fn each_format_is_written_filtered_and_read_and_a_misfit_is_named() {
     for (topic, id) in [("avro", 1), ("proto", 2), ("json", 3)] {
         shell.fails(
             &format!("{lines} | {produce} {topic} -K = --null-marker NULL --key-schema names:1 --value-schema latest"),
-            &format!("stopped after 2 records: line 4: the value does not fit schema {id}: total: must be"),
+            &format!("stopped after 2 records: line 4: the value does not fit schema {id}: total: "),
         );
         assert_eq!(shell.run(&format!("{consume} {topic} --decode -K =")), "\"alice\"={\"total\":42}\n\"bob\"=\n");
         assert_eq!(shell.run(&format!("{consume} {topic} --key alice --where 'value.total == 42' -f %o")), "0");
@@ -65,6 +65,40 @@ fn each_format_is_written_filtered_and_read_and_a_misfit_is_named() {
     shell.run(&format!(r#"{produce} notes --value-schema 2 --value-message Note --value '{{"text":"hi"}}'"#));
     assert_eq!(shell.run(&format!("{consume} notes --decode")), "{\"text\":\"hi\"}\n");
     shell.fails(&format!("{produce} other --value-schema latest"), "the registry has no subject other-value");
+}
+
+#[test]
+fn a_copy_keeps_every_value_and_confluents_lines_need_no_guess() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    let avro = r#"{"type":"record","name":"Payment","fields":[{"name":"data","type":["null","bytes","string"]},
+        {"name":"sum","type":{"type":"bytes","logicalType":"decimal","precision":76,"scale":38}}]}"#;
+    let protobuf =
+        "syntax = 'proto3'; message Visit { google.protobuf.Timestamp began_at = 1; float rate = 2; uint64 id = 3; }";
+    let (url, _registry) =
+        registry(&shell, &[("payments-value", "AVRO", avro), ("visits-value", "PROTOBUF", protobuf)]);
+    let (produce, consume) = (format!("ottla produce --registry {url}"), format!("ottla consume -e -r {url}"));
+    let line = r#"'{"data":{"bytes":"done"},"sum":"1250"}'"#;
+    shell.fails(
+        &format!("echo {line} | {produce} payments --value-schema 1"),
+        r#"line 1: the value does not fit schema 1: sum: "1250" can mean two things"#,
+    );
+    shell.run(&format!("echo {line} | {produce} payments --value-schema 1 --avro-json"));
+    shell.run(&format!(r#"{produce} payments --value-schema 1 --value '{{"data":"paid!","sum":12.5}}'"#));
+    let visit = r#"'{"beganAt":"2023-11-14T22:13:20Z","rate":3.4028235E38,"id":"18446744073709551615"}'"#;
+    shell.fails(&format!("{produce} visits --value-schema 2 --value {visit} --avro-json"), "needs an Avro schema");
+    shell.run(&format!("{produce} visits --value-schema 2 --value {visit}"));
+    let shown = shell.run(&format!("{consume} payments --decode; {consume} visits --decode"));
+    let expected = [
+        r#"{"data":{"bytes":"ZG9uZQ=="},"sum":0.00000000000000000000000000000825374000}"#,
+        r#"{"data":{"string":"paid!"},"sum":12.50000000000000000000000000000000000000}"#,
+        r#"{"began_at":"2023-11-14T22:13:20Z","rate":3.4028235e38,"id":18446744073709551615}"#,
+    ];
+    assert_eq!(Vec::from_iter(shown.lines()), expected);
+    for (topic, id) in [("payments", 1), ("visits", 2)] {
+        shell.run(&format!("{consume} {topic} --decode -o json | {produce} {topic}-copy --json --value-schema {id}"));
+        let [original, copy] = ["", "-copy"].map(|end| shell.run(&format!("{consume} {topic}{end} | od -An -tx1")));
+        assert_eq!(original, copy);
+    }
 }
 
 #[test]

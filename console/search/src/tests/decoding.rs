@@ -100,7 +100,7 @@ fn message_pack_is_written_as_it_is_read() {
 
 #[test]
 fn a_mask_hides_its_field_or_else_everything() {
-    let cases: [(&str, &str, &[u8], &str); 9] = [
+    let cases: [(&str, &str, &[u8], &str); 11] = [
         ("card", "hide", br#"{"a":[{"CARD":{"n":1}}],"b":1.10}"#, r#"Json masked {"a":[{"CARD":"••••"}],"b":1.10}"#),
         (
             "card.n",
@@ -110,6 +110,13 @@ fn a_mask_hides_its_field_or_else_everything() {
         ),
         ("card.n", "last-four", br#"{"card.n":"1234567"}"#, r#"Json masked {"card.n":"••••"}"#),
         ("card", "hide", br#"{"card":"1","c\u0061rd":"2"}"#, r#"Json masked {"card":"••••"}"#),
+        (
+            "a.value",
+            "hide",
+            br#"{"a":1,"b":{"a":{"value":2,"c":3}}}"#,
+            r#"Json masked {"a":"••••","b":{"a":{"value":"••••","c":3}}}"#,
+        ),
+        ("a.fields.b", "hide", br#"{"a":{"b":{"c":1},"d":2}}"#, r#"Json masked {"a":{"b":"••••","d":2}}"#),
         ("card", "hide", ORDER, r#"Avro masked {"id":4711,"card":"••••","state":"PAID"}"#),
         ("card", "last-four", br#"{"card":"42424242""#, "Text! masked ••••"),
         ("card", "hide", br#"["42424242"]"#, "Text! masked ••••"),

@@ -40,11 +40,12 @@ pub struct Datum<'c> {
 }
 
 impl Codec {
-    /// Returns a codec that takes text as Avro's JSON encoding, in which each character of a string is one byte. Returns
-    /// `None` for the other formats.
-    pub fn for_avro_json(self) -> Option<Self> {
-        let Rules::Avro(schema, _) = self.0 else { return None };
-        Some(Self(Rules::Avro(schema, avro::Notation::AvroJson)))
+    /// Makes `encode` take Avro's JSON encoding, in which each character of a string is one byte. Other formats are unaffected.
+    pub fn for_avro_json(self) -> Self {
+        match self.0 {
+            Rules::Avro(schema, _) => Self(Rules::Avro(schema, avro::Notation::AvroJson)),
+            other => Self(other),
+        }
     }
 
     /// Decodes the bytes after a schema id. For Protobuf they begin with Confluent's message indexes.

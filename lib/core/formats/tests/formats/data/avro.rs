@@ -71,7 +71,7 @@ fn a_decimal_is_written_exactly_or_refused() {
         {"base64":""} | {"base64":""}
         null | must be a number; got null"#,
     );
-    check_meaning(&decimal(10, 2).for_avro_json().unwrap(), r#""1250" | 8253740.00"#);
+    check_meaning(&decimal(10, 2).for_avro_json(), r#""1250" | 8253740.00"#);
     assert_eq!(decimal(76, 38).encode("12.5", None).unwrap(), bytes("2203ac653e386b9497f5773eac2000000000"));
     let fixed = r#"{"type":"fixed","name":"F","size":2,"logicalType":"decimal","precision":9}"#;
     check_meaning(&codec(Format::Avro, fixed), "-1 | -1\n32768 | must be a decimal of 2 bytes");
@@ -131,7 +131,7 @@ fn a_string_is_not_taken_as_base64_in_a_record_that_confluent_has_printed() {
         {"a":"hi!","b":null,"note":null} | a: must be bytes in base64; got "hi!"; if Confluent's tools printed the input
         {"a":"","a":"","b":null,"note":null} | a: is given twice"#,
     );
-    let strict = codec(Format::Avro, schema).for_avro_json().unwrap();
+    let strict = codec(Format::Avro, schema).for_avro_json();
     check_meaning(&strict, r#"{"a":"done","b":null,"note":null} | {"a":"ZG9uZQ==","b":null,"note":null}"#);
 }
 

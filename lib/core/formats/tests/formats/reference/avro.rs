@@ -100,7 +100,7 @@ fn avro_data_means_the_same_as_in_java() {
     let [mut exact, mut refused, mut as_base64] = [0; 3];
     for (schema, samples) in schemas.iter().zip(&answers) {
         let codec = || parse(Format::Avro, schema, &[REFERENCED]).into_codec().unwrap();
-        let (own, strict) = (codec(), codec().for_avro_json().unwrap());
+        let (own, strict) = (codec(), codec().for_avro_json());
         for sample in samples.as_array().unwrap() {
             let (bytes, json) = (bytes(sample), text(sample, "json"));
             let shown = own.decode(&bytes).unwrap().value;
