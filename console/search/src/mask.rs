@@ -10,7 +10,7 @@ use ottla_schema_log::Side;
 pub(crate) const HIDDEN: &str = "••••";
 /// A shorter value is hidden entirely, because its last four characters would give most of it away.
 const LAST_FOUR_CHARACTERS_MIN: usize = 8;
-/// The fields of Protobuf's wrappers, times and `Struct`.
+/// The fields of Protobuf's wrappers, times, `Any` and `Struct`.
 const WELL_KNOWN_FIELDS: [&str; 10] = [
     "value",
     "seconds",
@@ -138,7 +138,7 @@ impl Masks {
     /// Masks the named fields of a value.
     pub(crate) fn apply<'v>(&self, value: &'v mut Value, path: &mut Vec<&'v str>) {
         let names = || path.iter().flat_map(|name| name.split('.'));
-        let is_single = !matches!(value, Value::Object(_));
+        let is_single = !matches!(value, Value::Object(members) if !members.contains_key("@type"));
         let applies = |wanted| is_below(wanted, names()) || is_unwrapped(wanted, names(), is_single);
         if let Some(method) = self.method(|target| matches!(target, Target::Field(wanted) if applies(wanted))) {
             *value = match &*value {
