@@ -36,6 +36,8 @@ const TREND_MS: u64 = 30 * 60_000;
 const INTERVAL_MS: i64 = 30_000;
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
+/// Azure's Standard and Premium disks cannot grow past this size while they are attached, so one step ends at it.
+const AZURE_ATTACHED_BYTES_MAX: u64 = 4096 * GIB;
 
 /// The bytes of each volume that is larger than its spec, by its name.
 type Grown = BTreeMap<String, u64>;
@@ -212,7 +214,8 @@ fn sample(claim: Claim<'_>, now: Timestamp) -> Option<(u64, u64)> {
 /// Returns half as much again, in whole units. Steps are large, because clouds limit how often a volume may change.
 fn next_size(capacity: u64) -> u64 {
     let unit = if capacity < GIB { MIB } else { GIB };
-    capacity.saturating_add(capacity / 2).div_ceil(unit).saturating_mul(unit)
+    let size = capacity.saturating_add(capacity / 2).div_ceil(unit).saturating_mul(unit);
+    if capacity < AZURE_ATTACHED_BYTES_MAX { size.min(AZURE_ATTACHED_BYTES_MAX) } else { size }
 }
 
 fn bytes(text: &str) -> Option<u64> {

@@ -87,6 +87,16 @@ fn a_volume_grows_one_step_at_a_time_up_to_its_maximum() {
 }
 
 #[test]
+fn one_step_ends_at_4_tib_which_attached_disks_of_azure_cannot_cross() {
+    let mut site = Site::new(1);
+    site.pools[0].metadata.annotations = Some(names::keys([(MAX, "8Ti")]));
+    site.namespace.set_status(claim(0), json!({"capacity": {"storage": "3Ti"}}));
+    assert_eq!(site.fill(3000, 3072), "4096Gi");
+    site.expand(0);
+    assert_eq!(site.fill(4000, 4096), "6144Gi");
+}
+
+#[test]
 fn a_half_full_volume_grows_if_its_trend_fills_it_within_six_hours() {
     for (first, second, expected) in [(50, 54, "150Gi"), (50, 53, "100Gi"), (70, 60, "100Gi"), (10, 49, "100Gi")] {
         let mut site = Site::new(1);
