@@ -45,7 +45,8 @@ fn an_external_file_is_followed_and_a_missing_one_only_warns() {
 
     let marked = format!("\u{feff}{file}");
     let utf16 = k8s_openapi::ByteString(marked.encode_utf16().flat_map(u16::to_le_bytes).collect());
-    for (part, content) in [("data", json!(marked)), ("binaryData", json!(utf16))] {
+    let latin1 = k8s_openapi::ByteString([b"# caf\xe9\n", file.as_bytes()].concat());
+    for (part, content) in [("data", json!(marked)), ("binaryData", json!(utf16)), ("binaryData", json!(latin1))] {
         let body = json!({"metadata": {"name": "mine"}, part: {"log4j": content}});
         namespace.world.insert(Object { key: ObjectKind::ConfigMap.named("mine"), body });
         assert_eq!(settings(&namespace.plan(&kafka, &[])), ["ottla.log.format=json", "ottla.log.levels=debug"]);
