@@ -25,6 +25,11 @@ pub(crate) fn after(error: &anyhow::Error) -> Option<&'static str> {
 fn of_client(error: &ClientError) -> Option<&'static str> {
     Some(match error {
         ClientError::Partition { reason, .. } | ClientError::MustAbort(reason) => return of_client(reason),
+        ClientError::Refused { code: ErrorCode::MessageTooLarge, message, .. }
+            if message.contains("socket.request.max.bytes") =>
+        {
+            "send smaller records, or let the brokers take larger requests; the topic's max.message.bytes cannot raise that limit"
+        }
         ClientError::Refused { request, code, .. } => return of_code(request, *code),
         // A tunnel opens even if nothing listens in the pod, and then closes each connection.
         ClientError::Unreachable { error, .. } | ClientError::Broken { error, .. }

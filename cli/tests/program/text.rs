@@ -35,6 +35,14 @@ fn exactly_the_lines_before_a_bad_one_are_sent() {
 }
 
 #[test]
+fn a_record_that_the_memory_limit_rules_out_fails_with_the_setting() {
+    let (shell, _broker) = Shell::with_broker(&["ottla.memory.limit.bytes=67108864", "message.max.bytes=20000000"]);
+    let produce = "head -c 9000000 /dev/zero | ottla produce a --whole";
+    shell.fails(produce, "see socket.request.max.bytes, which defaults to an eighth of the memory limit");
+    shell.fails(produce, "max.message.bytes cannot raise that limit");
+}
+
+#[test]
 fn timestamps_survive_a_copy_and_the_brokers_own_changes_are_reported() {
     let (shell, _broker) = Shell::with_broker(&["log.retention.ms=-1"]);
     let produce = "echo x | ottla produce a --timestamp '2021-06-01T12:00:00.250[Asia/Tokyo]' 2>&1";
@@ -63,6 +71,11 @@ fn files_from_windows_are_read() {
     }
     shell.run(&format!(r#"printf 'Topic\tPartition\tOffset\r\n"a"\t0\t3\r\n' | {UTF_16} > offsets"#));
     assert_eq!(shell.cells("ottla groups reset-offsets g --from-file offsets", "topic newOffset"), "a 3");
+    let exported = shell.run(r"printf 'g,a,0,2\nh,a,0,4\n' | ottla groups reset-offsets g --from-file - 2>&1");
+    assert!(exported.starts_with("note: skipped 1 row of other groups; line 2 is for the group \"h\""), "{exported}");
+    shell.run(r"printf 'a,0,3\n# caf\xe9\n' > latin.csv; printf 'a,0,3\n' | iconv -t UTF-16LE > unmarked.csv");
+    shell.fails("ottla groups reset-offsets g --from-file latin.csv", "latin.csv: line 2 is not valid UTF-8");
+    shell.fails("ottla groups reset-offsets g --from-file unmarked.csv", "unmarked.csv: line 1 has a zero byte");
     shell.run(&format!(r#"echo '{{"topics": [{{"topic": "a"}}]}}' | {UTF_16} > topics"#));
     assert!(shell.run("ottla reassign generate --topics-to-move-json-file topics --broker-list 1").contains(r#""a""#));
 }

@@ -1,5 +1,5 @@
-//! Reads the offsets of `--from-file`: the lines that `kafka-consumer-groups.sh --export` writes for one group, or a
-//! spreadsheet's CSV. With a header row, the columns may have any order, and there may be others.
+//! Reads the offsets of `--from-file`: the lines that `kafka-consumer-groups.sh --export` writes for one group or
+//! for several, or a spreadsheet's CSV. With a header row, the columns may have any order, and there may be others.
 
 use std::collections::BTreeMap;
 
@@ -7,6 +7,9 @@ use anyhow::{Context, Result, bail, ensure};
 use ottla_client::Offsets;
 use ottla_text::table::{self, Row};
 use ottla_vocabulary::Offset;
+
+use crate::output::count;
+use crate::print::print_error;
 
 /// The places of the cells in a row.
 struct Columns {
@@ -17,13 +20,20 @@ struct Columns {
     count: usize,
 }
 
-/// Returns the offsets that a text has for a group.
+/// Returns the offsets that a text has for a group. As in Kafka, the rows of other groups are skipped.
 pub(super) fn offsets(text: &str, group: &str) -> Result<Offsets> {
     let rows = table::rows(text)?;
     let (columns, rows) = split_header(&rows);
     let mut found = BTreeMap::new();
+    let (mut other_group, mut skipped) = (None, 0);
     for row in rows {
-        let (name, offset) = columns.read(row, group).with_context(|| format!("line {}", row.line))?;
+        let (name, offset) = columns.read(row).with_context(|| format!("line {}", row.line))?;
+        let named = columns.group.and_then(|place| row.cells.get(place));
+        if let Some(other) = named.filter(|named| !named.is_empty() && *named != group) {
+            other_group.get_or_insert((row.line, other));
+            skipped += 1;
+            continue;
+        }
         let (first, line) = *found.entry(name.clone()).or_insert((offset, row.line));
         ensure!(
             first == offset,
@@ -32,6 +42,11 @@ pub(super) fn offsets(text: &str, group: &str) -> Result<Offsets> {
             name.0,
             name.1
         );
+    }
+    if let Some((line, other)) = other_group {
+        let example = format!("line {line} is for the group {other:?}");
+        ensure!(!found.is_empty(), "the file has no offsets for the group {group:?}; {example}");
+        print_error(&format!("note: skipped {} of other groups; {example}", count(skipped, "row")));
     }
     ensure!(!found.is_empty(), "the file has no offsets; write lines such as orders,2,4711");
     Ok(found.into_iter().map(|(name, (offset, _))| (name, offset)).collect())
@@ -48,6 +63,9 @@ fn split_header(rows: &[Row]) -> (Columns, &[Row]) {
     match Columns::named(first) {
         Some(named) => (named, &rows[place + 1..]),
         None if is_header && may_be_plain(first, &rows[place + 1..]) => (plain, &rows[place + 1..]),
+        None if first.cells.len() == 4 => {
+            (Columns { group: Some(0), topic: 1, partition: 2, offset: 3, count: 4 }, rows)
+        }
         None => (plain, rows),
     }
 }
@@ -74,15 +92,13 @@ impl Columns {
         })
     }
 
-    fn read(&self, row: &Row, group: &str) -> Result<((String, i32), Offset)> {
+    fn read(&self, row: &Row) -> Result<((String, i32), Offset)> {
         let cell = |place: usize| row.cells.get(place).map(String::as_str).filter(|cell| !cell.is_empty());
         let cells = [self.topic, self.partition, self.offset].map(cell);
         let ([Some(topic), Some(partition), Some(offset)], true) = (cells, row.cells.len() <= self.count) else {
-            bail!("expected TOPIC,PARTITION,OFFSET (got {:?})", row.cells.join(","));
+            let group = if self.group.is_some() { "GROUP," } else { "" };
+            bail!("expected {group}TOPIC,PARTITION,OFFSET (got {:?})", row.cells.join(","));
         };
-        if let Some(other) = self.group.and_then(cell).filter(|other| *other != group) {
-            bail!("the group must be {group:?} (got {other:?}); remove the rows of other groups");
-        }
         // The meaning of `4.711` depends on the locale, and `4.7E+11` has lost digits.
         let whole =
             |name: &str, cell: &str| format!("the {name} must be a whole number in plain digits (got {cell:?})");
@@ -101,6 +117,8 @@ mod tests {
         let expected = Offsets::from([(("fares".to_owned(), 0), Offset(70)), (("fares".to_owned(), 1), Offset(5))]);
         for text in [
             "fares,0,70\nfares,1,5",
+            "g,fares,0,70\n\"h,i\",fares,0,9\ng,fares,1,5\nh,fares,2,1",
+            "group,topic,partition,offset\nh,fares,0,9\ng,fares,0,70\ng,fares,1,5",
             "fares\t0\t70 \r\n\r\nfares\t1\t5\r\nfares\t0\t70",
             "\"Topic\",\"Partition\",\"Offset\"\n\"fares\",\"0\",\"70\"\n,,\n\"fares\",\"1\",\"5\"\n",
             "Replay of May;;\n;;\nThema;Nr.;Position\nfares;0;70\nfares;1;5",
@@ -116,10 +134,12 @@ mod tests {
             ("fares,0,70\n\nfares,0,71", "lines 1 and 3 have different offsets"),
             ("fares,0,70\nfares,1", "line 2: expected TOPIC,PARTITION,OFFSET"),
             ("fares 0 70\nfares,1,5", "line 1: expected TOPIC,PARTITION,OFFSET"),
-            ("fares,0,4,711", "line 1: expected TOPIC,PARTITION,OFFSET"),
+            ("fares,0,4,711", "the file has no offsets for the group \"g\"; line 1 is for the group \"fares\""),
+            ("fares,1,5\nfares,0,4,711", "line 2: expected TOPIC,PARTITION,OFFSET"),
+            ("fares,0,4,711\nfares,1,5", "line 2: expected GROUP,TOPIC,PARTITION,OFFSET"),
             ("fares;0;4.711", "line 1: the offset must be a whole number"),
             ("fares,0,end\nfares,1,5", "line 1: the offset must be a whole number"),
-            ("group,topic,partition,offset\nh,fares,0,70", "line 2: the group must be \"g\""),
+            ("group,topic,partition,offset\nh,fares,0,70", "the file has no offsets for the group \"g\"; line 2"),
             ("Topic,Partition,Lag\nfares,0,5", "line 1: "),
             ("Topic name,Offset,Partition\nfares,2,1", "line 1: "),
             ("topic,partition,offset\n", "the file has no offsets"),
