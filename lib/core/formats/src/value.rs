@@ -74,8 +74,8 @@ impl Value {
 
     /// Returns the compact text, with every number as it was written.
     pub fn to_json(&self) -> String {
-        let mut text = String::new();
-        self.write(&mut text, |number| number.as_str().to_owned());
+        let mut text = String::with_capacity(128);
+        self.write(&mut text, Number::as_str);
         text
     }
 
@@ -114,11 +114,11 @@ impl Value {
     }
 
     /// Appends the compact text. `spell` is [`Number::as_big_decimal`] or [`Number::as_double`].
-    pub(crate) fn write(&self, out: &mut String, spell: fn(&Number) -> String) {
+    pub(crate) fn write<'v, T: AsRef<str>>(&'v self, out: &mut String, spell: fn(&'v Number) -> T) {
         match self {
             Self::Null => out.push_str("null"),
             Self::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
-            Self::Number(number) => out.push_str(&spell(number)),
+            Self::Number(number) => out.push_str(spell(number).as_ref()),
             Self::String(text) => write_string(out, text),
             Self::Array(items) => {
                 out.push('[');
@@ -153,7 +153,10 @@ impl fmt::Display for Value {
 /// Appends a string in quotes, with Jackson's escapes.
 pub(crate) fn write_string(out: &mut String, text: &str) {
     out.push('"');
-    for character in text.chars() {
+    let (plain, rest) =
+        text.split_at(text.bytes().position(|byte| matches!(byte, b'"' | b'\\' | ..b' ')).unwrap_or(text.len()));
+    out.push_str(plain);
+    for character in rest.chars() {
         match character {
             '"' => out.push_str("\\\""),
             '\\' => out.push_str("\\\\"),

@@ -64,7 +64,9 @@ impl<'t> Parser<'t> {
     fn object(&mut self, depth: usize) -> Result<Value, Error> {
         Limit::Depth.check(depth, self.depth_max)?;
         self.at += 1;
-        let mut members = Object::new();
+        // Data to encode is dropped at once, but schemas and search results are kept.
+        let is_kept = !self.has_unique_keys;
+        let mut members = Object::with_capacity(if is_kept || self.rest().starts_with('}') { 0 } else { 7 });
         while !self.take_token("}") {
             if !members.is_empty() && !self.take(",") {
                 return Err(self.expected("',' or '}'"));
@@ -81,7 +83,9 @@ impl<'t> Parser<'t> {
                 return Err(Error::invalid(format!("{key}: is given twice; leave one out")));
             }
         }
-        members.shrink_to_fit();
+        if is_kept {
+            members.shrink_to_fit();
+        }
         Ok(Value::Object(members.into()))
     }
 
