@@ -60,7 +60,7 @@ struct Destination {
     /// To the first record that is at most this old, such as 2h or PT2H.
     #[arg(long, value_name = "DURATION", value_parser = values::duration)]
     by_duration: Option<Duration>,
-    /// To the offsets in a CSV file with lines such as `orders,2,4711`: topic, partition, offset.
+    /// To the offsets in a CSV file with lines such as `orders,2,4711`: topic, partition, offset. The group may come first.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["topic", "all_topics"])]
     from_file: Option<PathBuf>,
 }

@@ -92,8 +92,8 @@ pub(super) const BROKER: &[Key] = &[
         .at_least(1)
         .high()
         .by("connections")
-        .doc("The maximum size of a request. A larger request closes the connection. Unless it is set, a request may \
-             take at most an eighth of the memory limit."),
+        .doc("The maximum size of a request. A larger produce gets MESSAGE_TOO_LARGE, and any other request closes the \
+             connection. Unless it is set, a request may take at most an eighth of the memory limit."),
     int("socket.send.buffer.bytes", "102400").high().by("listeners").doc(
         "The size of the send buffer of accepted sockets. With −1, the operating system sizes it. If unset, it does \
          so within a share of the memory limit.",
