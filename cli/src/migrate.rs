@@ -22,6 +22,7 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Move a group without a fence, once it has stopped", "ottla migrate release --group billing --confirm"),
     ("Move all that is left", "ottla migrate release --all"),
     ("Compare both clusters", "ottla migrate verify --from old.properties"),
+    ("Write KafkaTopics for the moved topics", "ottla migrate plan --from old.properties --kafka-topics > topics.yaml"),
     ("Clean up, after deleting the mirror", "ottla migrate release --finish"),
 ];
 

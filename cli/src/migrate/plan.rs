@@ -23,7 +23,7 @@ use ottla_mirroring::Settings;
 use serde_json::{Value, json};
 
 use self::secrets::Secrets;
-use self::survey::Survey;
+use self::survey::{Copies, Survey};
 use super::source::NewRegistry;
 use crate::clusters::{self, Target};
 use crate::output::{Table, count};
@@ -63,9 +63,11 @@ pub(crate) struct Arguments {
     /// Write no KafkaUsers. The mirror then copies all ACLs and quotas itself.
     #[arg(long)]
     no_users: bool,
-    /// Write no KafkaTopics.
-    #[arg(long)]
-    no_kafka_topics: bool,
+    /// Print only a KafkaTopic for each topic that has moved. Keep these in a file of their own.
+    #[arg(long, conflicts_with_all = [
+        "fence", "groups", "name", "target_address", "registry", "no_users", "no_iam_clients", "without_rights", "metrics",
+    ])]
+    kafka_topics: bool,
     /// State that no client of the old MSK cluster logs in with IAM. Such a client would pass the fence.
     #[arg(long)]
     no_iam_clients: bool,
@@ -103,6 +105,9 @@ struct Findings {
 /// If a cluster cannot be read, or there is an obstacle.
 pub(super) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let settings = mirror::settings(arguments)?;
+    if arguments.kafka_topics {
+        return print_kafka_topics(state, arguments, &settings);
+    }
     let page = arguments.metrics.as_deref().map(|file| crate::services::read_input_at_most(file, METRICS_BYTES_MAX));
     let mut findings = Findings::default();
     clients::inspect(&page.transpose()?.unwrap_or_default(), &mut findings);
@@ -121,12 +126,28 @@ pub(super) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
+/// Prints the KafkaTopics. One for a topic that has yet to move could create it before the mirror does.
+fn print_kafka_topics(state: &Path, arguments: &Arguments, settings: &Settings) -> Result<()> {
+    let Copies { kafka, moved, waiting } =
+        clusters::runtime()?.block_on(survey::observe_copies(state, arguments, settings))?;
+    ensure!(!moved.is_empty(), "no topic has moved yet; write the KafkaTopics after `ottla migrate release`");
+    for (topic, copy) in &moved {
+        print_line(&format!("---\n{}", crate::get::yaml(&topics::render(&kafka, topic, copy))));
+    }
+    if !waiting.is_empty() {
+        print_error(&format!(
+            "these topics have not moved, so they got no KafkaTopic: {}",
+            ottla_advice::list(waiting)
+        ));
+    }
+    Ok(())
+}
+
 fn plan(arguments: &Arguments, settings: &Settings, survey: &Survey, findings: &mut Findings) -> Vec<Value> {
     contents::inspect(settings, survey, findings);
     rights::inspect(arguments, survey, findings);
     let mut manifests = vec![mirror::render(arguments, survey, findings)];
     manifests.extend(users::render(arguments, survey, findings));
-    manifests.extend(topics::render(arguments, settings, survey, findings));
     manifests
 }
 

@@ -31,8 +31,8 @@ fn a_plan_has_the_old_users_passes_the_check_and_changes_nothing() {
     let before = contents();
 
     for line in examples(&new, "migrate") {
-        // The other subcommands need a mirror, so only their options are checked here.
-        new.run(&format!("{line} {}", if line.starts_with(PLAN) { "2> findings" } else { "--help" }));
+        // The other examples need a mirror, so only their options are checked here.
+        new.run(&format!("{line} {}", if line.ends_with("move.yaml") { "2> findings" } else { "--help" }));
     }
     new.run("ottla check --strict move.yaml");
     let written = new.run("cat move.yaml");
@@ -40,7 +40,7 @@ fn a_plan_has_the_old_users_passes_the_check_and_changes_nothing() {
     assert_eq!(contents(), before);
 
     let resources = ottla_yaml::values(&written).unwrap();
-    let [mirror, ada, eve, orders] = resources.as_slice() else { panic!("{written}") };
+    let [mirror, ada, eve] = resources.as_slice() else { panic!("{written}") };
     assert_eq!(mirror["spec"]["target"]["bootstrapServers"], new.bootstrap);
     assert_eq!(
         mirror["spec"]["mirrors"][0]["sourceConnector"]["config"],
@@ -54,7 +54,6 @@ fn a_plan_has_the_old_users_passes_the_check_and_changes_nothing() {
         eve["spec"]["authorization"]["acls"],
         json!([{"resource": prefix, "operations": ["Read"], "type": "deny"}])
     );
-    assert_eq!(orders["metadata"]["annotations"]["strimzi.io/managed"], "false");
     // The outline is valid only with its password.
     new.fails("sed -n 's/^# //p' move.yaml > secrets.yaml && ottla check secrets.yaml >&2", "stringData.ada");
     new.run(r"sed -i 's/\[.*/swordfish/' secrets.yaml && ottla check secrets.yaml");
@@ -91,31 +90,27 @@ fn a_plan_with_an_obstacle_writes_no_manifest() {
 }
 
 #[test]
-fn a_kafka_topic_follows_the_source_until_its_topic_has_moved() {
-    let (old, _old_broker) = Shell::with_broker(&["log.retention.hours=720", "log.roll.hours=2"]);
+fn a_topic_gets_a_kafka_topic_once_it_has_moved() {
+    let (old, _old_broker) = Shell::with_broker(&[]);
     let (new, _new_broker) = Shell::with_broker(&["min.insync.replicas=2"]);
     new.run(&format!("echo bootstrap.servers={} > old.properties", old.bootstrap));
-    old.run("ottla topics create Orders -p 3 -c min.insync.replicas=1");
-    let planned = |is_managed: bool| {
-        let topic = until("the KafkaTopic", || {
-            let last = ottla_yaml::values(&new.run(&format!("{PLAN} 2> findings")))?.pop();
-            Ok(last.filter(|one| one["kind"] == "KafkaTopic" && one["metadata"]["annotations"].is_null() == is_managed))
-        });
-        topic.unwrap()["spec"].take()
-    };
-    let config = json!({
-        "cleanup.policy": "delete", "delete.retention.ms": "86400000", "min.compaction.lag.ms": "0",
-        "min.insync.replicas": "1", "retention.bytes": "-1", "retention.ms": "2592000000", "segment.ms": "7200000",
-    });
-    let expected = json!({"topicName": "Orders", "partitions": 3, "config": config});
-    assert_eq!(planned(false), expected);
-    assert!(new.run("cat findings").contains("default of 2; this affects Orders"));
+    old.run("ottla topics create Orders -p 3 -c min.insync.replicas=1 && ottla topics create later");
+    until("both topics", || Ok(old.run("ottla topics list").contains("later").then_some(()))).unwrap();
+    assert!(new.run(&format!("{PLAN} 2>&1")).contains("default of 2; this affects Orders"));
 
-    new.run("ottla topics create mm2-migration.old.internal");
+    let topics = format!("{PLAN} --kafka-topics");
+    new.fails(&format!("{topics} --fence"), "cannot be used with");
     new.run("ottla topics create Orders -p 4 -c ottla.import=true -c retention.ms=-1");
-    assert_eq!(planned(false), expected);
+    new.fails(&topics, "no topic has moved yet");
+    // The new cluster has no status topic, as after `release --finish`.
     new.run("ottla configs alter --topic Orders --delete-config ottla.import");
-    assert_eq!(planned(true), json!({"topicName": "Orders", "partitions": 4, "config": {"retention.ms": "-1"}}));
+    let written = until("the KafkaTopic", || {
+        Ok(ottla_yaml::values(&new.run(&format!("{topics} 2> findings || true")))?.pop().filter(|one| !one.is_null()))
+    });
+    let config = json!({"ottla.deletion.protection": "true", "retention.ms": "-1"});
+    assert_eq!(written.unwrap()["spec"], json!({"topicName": "Orders", "partitions": 4, "config": config}));
+    assert!(new.run("cat findings").contains("no KafkaTopic: later"));
+    new.run(&format!("{topics} > topics.yaml && ottla check --strict topics.yaml"));
 }
 
 #[test]

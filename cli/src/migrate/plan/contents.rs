@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use indicatif::HumanBytes;
-use ottla_mirroring::Settings;
-use ottla_mirroring::arrival::{carry_config, is_refused};
+use ottla_mirroring::arrival::{
+    LOST_SYNC, TopicConfig, carry_config, is_refused, is_safer, loses_sync, plan_overrides,
+};
+use ottla_mirroring::{Config, Settings};
 
 use super::Findings;
 use super::survey::{OldCluster, Survey, TopicFacts};
@@ -38,6 +40,7 @@ pub(super) fn inspect(settings: &Settings, survey: &Survey, findings: &mut Findi
     );
     findings.note("clients", "producers with acks=0 do not retry, so release their topics as soon as they move");
     inspect_settings(settings, old, findings);
+    inspect_durability(settings, survey, findings);
     inspect_space(survey, findings);
 }
 
@@ -59,6 +62,41 @@ fn inspect_settings(settings: &Settings, old: &OldCluster, findings: &mut Findin
     let is_old = |version: &str| ["0.8", "0.9", "0.10"].iter().any(|release| version.starts_with(release));
     let detail = "may be too old for Kafka 4, because these topics have a message format from before 0.11";
     findings.note_all("clients", detail, topics_with(old, "message.format.version", is_old));
+}
+
+fn inspect_durability(settings: &Settings, survey: &Survey, findings: &mut Findings) {
+    let defaults = &survey.new.topic_defaults;
+    if defaults.is_empty() {
+        let detail =
+            "cannot be compared with the new cluster's default, which is hidden; allow DescribeConfigs on that cluster";
+        findings.note("min.insync.replicas", detail);
+    }
+    let mut weaker: BTreeMap<(String, String), Vec<&str>> = BTreeMap::new();
+    for (name, source) in &survey.old.topics {
+        let copy =
+            survey.new.moved.get(name).map_or_else(|| foresee(settings, source, defaults), |copy| copy.config.clone());
+        for (key, value) in &copy.overrides {
+            if let Some(default) = defaults.get(key).filter(|default| is_safer(key, default, value)) {
+                let detail = format!("will be {value}, which is weaker than the new cluster's default of {default}");
+                weaker.entry((key.clone(), detail)).or_default().push(name);
+            }
+        }
+        if loses_sync(&source.config.effective, &copy.effective) {
+            weaker.entry(("write.caching".to_owned(), LOST_SYNC.to_owned())).or_default().push(name);
+        }
+    }
+    // The owner must decide about each of these topics, so the list is not shortened.
+    for ((key, detail), names) in weaker {
+        findings.note(key, format!("{detail}; this affects {}", names.join(", ")));
+    }
+}
+
+/// Returns the settings that the mirror will give the copy of a topic.
+fn foresee(settings: &Settings, source: &TopicFacts, defaults: &Config) -> TopicConfig {
+    let blank = TopicConfig { effective: carry_config(settings, defaults).values, overrides: Config::new() };
+    let known = Some(&blank).filter(|_| !defaults.is_empty());
+    let overrides = plan_overrides(settings, &source.config, known).values;
+    TopicConfig { effective: blank.effective.into_iter().chain(overrides.clone()).collect(), overrides }
 }
 
 fn inspect_space(survey: &Survey, findings: &mut Findings) {

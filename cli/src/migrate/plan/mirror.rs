@@ -18,12 +18,13 @@ const EXCLUDED_TOPICS: &str = r"mm2.*\.internal,.*\.replica,__.*,_schemas,_confl
 /// The groups of those services keep their members for as long as the old cluster runs, so they could never move.
 const EXCLUDED_GROUPS: &str = "console-consumer-.*,__.*,schema-registry,_confluent.*,ConfluentTelemetryReporter.*";
 
+const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
 /// The settings of a login that may be kept in Git.
 const PUBLIC_KEYS: [&str; 6] = [
     "sasl.mechanism",
     "sasl.client.callback.handler.class",
     "sasl.login.callback.handler.class",
-    "sasl.oauthbearer.token.endpoint.url",
+    TOKEN_URL,
     "sasl.oauthbearer.client.credentials.client.id",
     "sasl.oauthbearer.scope",
 ];
@@ -180,13 +181,11 @@ fn same_login(properties: &Properties, secret: &str, findings: &mut Findings) ->
     let uses_sasl = mechanism(properties).is_some();
     let mut config = Config::new();
     for (key, text) in properties.iter().filter(|(_, text)| uses_sasl && !text.trim().is_empty()) {
-        if PUBLIC_KEYS.contains(&key) {
+        // The query of a URL can hold an API key.
+        if SECRET_KEYS.contains(&key) || (key == TOKEN_URL && text.contains('?')) {
+            config.insert(key.to_owned(), refer(secret, key, &describe_secret(key, properties), findings));
+        } else if PUBLIC_KEYS.contains(&key) {
             config.insert(key.to_owned(), text.trim().to_owned());
-        } else if SECRET_KEYS.contains(&key) {
-            config.insert(
-                key.to_owned(),
-                refer(secret, key, "the value of that property in the client's file", findings),
-            );
         }
     }
     if has_store(properties, "keystore") {
@@ -199,6 +198,18 @@ fn same_login(properties: &Properties, secret: &str, findings: &mut Findings) ->
         }
     }
     (!config.is_empty()).then(|| json!({"type": "custom", "sasl": uses_sasl, "config": config}))
+}
+
+/// Describes a secret property's value. A file with librdkafka's keys has no JAAS line to copy.
+fn describe_secret(key: &str, properties: &Properties) -> String {
+    const LOGIN: &str = r#" username="USER" password="PASSWORD""#;
+    let (module, options) = match mechanism(properties).filter(|_| key == "sasl.jaas.config").unwrap_or_default() {
+        "PLAIN" => ("plain.Plain", LOGIN),
+        "SCRAM-SHA-256" | "SCRAM-SHA-512" => ("scram.Scram", LOGIN),
+        "OAUTHBEARER" => ("oauthbearer.OAuthBearer", " OPTIONS"),
+        _ => return "the value of that property in the client's file".to_owned(),
+    };
+    format!("the login in the form org.apache.kafka.common.security.{module}LoginModule required{options};")
 }
 
 /// Lists an entry of a Secret, and returns its placeholder.

@@ -25,6 +25,8 @@ use crate::output::count;
 
 /// The settings of a topic take about 2 KiB, so a response stays near 1 MiB.
 const TOPICS_PER_REQUEST: usize = 500;
+const OLD: &str = "read the old cluster";
+const NEW: &str = "read the new cluster";
 
 /// The facts about both clusters.
 pub(super) struct Survey {
@@ -72,8 +74,14 @@ pub(super) struct NewCluster {
     pub(super) topic_defaults: Config,
     /// The copies that the migration has opened.
     pub(super) moved: BTreeMap<String, TopicFacts>,
-    /// Whether the Kafka resource is known to have no `topicOperator`.
-    pub(super) lacks_topic_operator: bool,
+}
+
+/// The topics of a migration, divided by whether they have moved.
+pub(super) struct Copies {
+    /// The name of the new cluster's Kafka resource.
+    pub(super) kafka: String,
+    pub(super) moved: BTreeMap<String, TopicFacts>,
+    pub(super) waiting: BTreeSet<String>,
 }
 
 /// The facts about a topic in one cluster.
@@ -81,6 +89,17 @@ pub(super) struct NewCluster {
 pub(super) struct TopicFacts {
     pub(super) partitions: usize,
     pub(super) config: TopicConfig,
+}
+
+/// The connections to both clusters.
+struct Clusters {
+    source: source::Source,
+    target: Admin,
+    /// All topics of the old cluster.
+    topics: Vec<Topic>,
+    /// The topics of the new cluster that have the name of one that moves.
+    copies: Vec<Topic>,
+    has_begun: bool,
 }
 
 impl Survey {
@@ -111,17 +130,20 @@ pub(super) async fn observe(
     settings: &Settings,
     findings: &mut Findings,
 ) -> Result<Survey> {
-    const OLD: &str = "read the old cluster";
-    const NEW: &str = "read the new cluster";
-    let mut source = Box::pin(source::connect(&arguments.from)).await?;
-    let (addresses, client) = arguments.target.connection(state, "").context(NEW)?;
-    let mut target = Admin::connect(&addresses, client).await.context(NEW)?;
-    let topics = source.admin.topics().await.context(OLD)?;
-    let has_begun = Box::pin(find_taken(&mut target, &topics, settings, findings)).await.context(NEW)?;
+    let Clusters { mut source, mut target, topics, copies, has_begun } =
+        Box::pin(connect(state, arguments, settings)).await?;
+    let opened = Box::pin(find_opened(&mut target, &copies)).await.context(NEW)?;
     let old = Box::pin(observe_old(&mut source, &topics, settings, findings)).await.context(OLD)?;
     let mut new = Box::pin(observe_new(state, arguments, &mut target)).await.context(NEW)?;
     if has_begun {
-        new.moved = Box::pin(find_moved(&mut target, &old)).await.context(NEW)?;
+        findings.note("migration", "has already begun; `ottla migrate status` names any topics that are in its way");
+        new.moved = opened;
+    } else {
+        for name in opened.keys() {
+            let detail = "exists on the new cluster; leave it out of --topics, or, unless a finished migration has moved it, \
+                          delete it there with its KafkaTopic";
+            findings.obstacle(format!("topic {name}"), detail);
+        }
     }
     let has_schemas = old.skipped_topics.iter().any(|name| source::selects_schemas(settings, name));
     let old_registry = RegistryAccess::read(&old.properties)?;
@@ -145,37 +167,37 @@ pub(super) async fn observe(
     Ok(Survey { has_begun, old, new, registries })
 }
 
-/// Finds the target's topics that are in the way of a copy. Once the migration runs, its status names them instead.
-/// Returns whether it has begun.
-async fn find_taken(target: &mut Admin, old: &[Topic], settings: &Settings, findings: &mut Findings) -> Result<bool> {
-    let present: BTreeMap<_, _> = target.topics().await?.into_iter().map(|topic| (topic.name, topic.id)).collect();
-    // Without this check, the advice below would be to delete the originals.
-    ensure!(
-        !old.iter().any(|topic| present.get(&topic.name) == Some(&topic.id)),
-        "it has the topic ids of the old cluster, so both seem to be the same; name the new one with --bootstrap-server"
-    );
-    if present.contains_key(&status_topic(&settings.policy.source)) {
-        findings.note("migration", "has already begun; `ottla migrate status` names any topics that are in its way");
-        return Ok(true);
-    }
-    let names = old.iter().map(|topic| topic.name.as_str());
-    let shared: Vec<&str> =
-        names.filter(|name| present.contains_key(*name) && settings.mirrored_name(name).is_some()).collect();
-    for names in shared.chunks(TOPICS_PER_REQUEST) {
-        let imports = target.topic_values(names, IMPORT_KEY).await?;
-        for name in names.iter().filter(|name| imports.get(**name).is_none_or(|value| value != "true")) {
-            let detail = "exists on the new cluster; delete it there with its KafkaTopic, or leave it out of --topics";
-            findings.obstacle(format!("topic {name}"), detail);
-        }
-    }
-    Ok(false)
+/// Reads only the topics. It needs no status of the mirror, so it also works once the migration is finished.
+pub(super) async fn observe_copies(state: &Path, arguments: &Arguments, settings: &Settings) -> Result<Copies> {
+    let Clusters { mut target, topics, copies, .. } = Box::pin(connect(state, arguments, settings)).await?;
+    let moved = Box::pin(find_opened(&mut target, &copies)).await.context(NEW)?;
+    let names = topics.into_iter().map(|topic| topic.name);
+    let waiting = names.filter(|name| settings.mirrored_name(name).is_some() && !moved.contains_key(name)).collect();
+    let (kafka, _) = find_kafka(state, arguments).context(NEW)?;
+    Ok(Copies { kafka: arguments.kafka.clone().unwrap_or(kafka), moved, waiting })
 }
 
-/// Returns the copies that no longer import.
-async fn find_moved(target: &mut Admin, old: &OldCluster) -> Result<BTreeMap<String, TopicFacts>> {
-    let mut copies = target.topics().await?;
-    copies.retain(|topic| old.topics.contains_key(&topic.name));
-    let (mut moved, refused) = describe(target, &Vec::from_iter(&copies)).await?;
+async fn connect(state: &Path, arguments: &Arguments, settings: &Settings) -> Result<Clusters> {
+    let mut source = Box::pin(source::connect(&arguments.from)).await?;
+    let (addresses, client) = arguments.target.connection(state, "").context(NEW)?;
+    let mut target = Admin::connect(&addresses, client).await.context(NEW)?;
+    let topics = source.admin.topics().await.context(OLD)?;
+    let ids: BTreeMap<_, _> = topics.iter().map(|topic| (&topic.name, &topic.id)).collect();
+    let mut copies = target.topics().await.context(NEW)?;
+    // Without this check, the plan would advise deleting the originals.
+    ensure!(
+        !copies.iter().any(|topic| ids.get(&topic.name) == Some(&&topic.id)),
+        "{NEW}: it has the topic ids of the old cluster, so both seem to be the same; name the new one with --bootstrap-server"
+    );
+    let status = status_topic(&settings.policy.source);
+    let has_begun = copies.iter().any(|topic| topic.name == status);
+    copies.retain(|topic| ids.contains_key(&topic.name) && settings.mirrored_name(&topic.name).is_some());
+    Ok(Clusters { source, target, topics, copies, has_begun })
+}
+
+/// Returns the topics that do not import. They have moved, or they are in the way of a migration that has yet to begin.
+async fn find_opened(target: &mut Admin, copies: &[Topic]) -> Result<BTreeMap<String, TopicFacts>> {
+    let (mut moved, refused) = describe(target, &Vec::from_iter(copies)).await?;
     if let Some((name, error)) = refused.into_iter().next() {
         return Err(error).with_context(|| format!("read the settings of topic {name}"));
     }
@@ -278,17 +300,22 @@ async fn size(admin: &mut Admin, topics: &BTreeSet<&str>) -> Option<u64> {
     (largest.is_empty() == topics.is_empty()).then(|| largest.into_values().fold(0, u64::saturating_add))
 }
 
+/// Returns the name of the new cluster's Kafka resource, and its spec if it is a local one.
+fn find_kafka(state: &Path, arguments: &Arguments) -> Result<(String, Option<Value>)> {
+    if arguments.target.is_explicit() {
+        return Ok((arguments.target.route()?.map_or("my-cluster".to_owned(), |route| route.kafka), None));
+    }
+    let view = clusters::view(state)?;
+    let kafka = arguments.target.named(&view)?.pop().context("no local cluster is running")?;
+    Ok((kafka.name().to_owned(), Some(kafka.spec.json().clone())))
+}
+
 async fn observe_new(state: &Path, arguments: &Arguments, admin: &mut Admin) -> Result<NewCluster> {
-    let (kafka, mut properties, lacks_topic_operator) = if arguments.target.is_explicit() {
-        let kafka = arguments.target.route()?.map_or("my-cluster".to_owned(), |route| route.kafka);
-        (kafka, arguments.target.client_properties(state)?, false)
-    } else {
+    let (kafka, spec) = find_kafka(state, arguments)?;
+    let mut properties = match spec {
         // This command uses the operator's listener, which is closed to the mirror.
-        let view = clusters::view(state)?;
-        let kafka = arguments.target.named(&view)?.pop().context("no local cluster is running")?;
-        let spec = kafka.spec.json();
-        let lacks_topic_operator = spec["entityOperator"]["topicOperator"].is_null();
-        (kafka.name().to_owned(), listener_properties(kafka.name(), spec)?, lacks_topic_operator)
+        Some(spec) => listener_properties(&kafka, &spec)?,
+        None => arguments.target.client_properties(state)?,
     };
     if let Some(address) = &arguments.target_address {
         properties.set("bootstrap.servers", address);
@@ -304,7 +331,6 @@ async fn observe_new(state: &Path, arguments: &Arguments, admin: &mut Admin) -> 
         default_replicas: broker.get("default.replication.factor").and_then(|text| text.parse().ok()).unwrap_or(1),
         topic_defaults: keys.filter_map(|key| Some((key.name.to_owned(), inherited(key.name, &broker)?))).collect(),
         moved: BTreeMap::new(),
-        lacks_topic_operator,
     })
 }
 

@@ -52,7 +52,6 @@ fn both(old_login: &str) -> Survey {
         default_replicas: 1,
         topic_defaults: config("min.insync.replicas=2 retention.ms=7 segment.ms=7"),
         moved: BTreeMap::new(),
-        lacks_topic_operator: false,
     };
     Survey { has_begun: false, old, new, registries: None }
 }
@@ -120,7 +119,7 @@ fn the_manifests_for_every_login_are_valid_and_have_no_secret() {
         ssl.truststore.password=hunter2\nsasl.jaas.config=M required username=a password=hunter2;";
     let oauth = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.jaas.config=M required a=hunter2;\n\
         sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler\n\
-        sasl.oauthbearer.token.endpoint.url=https://login.invalid\n\
+        sasl.oauthbearer.token.endpoint.url=https://login.invalid/token?key=hunter2\n\
         sasl.oauthbearer.client.credentials.client.secret=hunter2";
     for (old, new, options, entry) in [
         (scram, "tls", "--fence", "ca.crt"),
@@ -298,32 +297,30 @@ fn the_groups_of_confluent_stay_behind() {
 }
 
 #[test]
-fn a_kafka_topic_has_the_settings_of_the_copy_and_manages_it_only_once_it_has_moved() {
-    let mut survey = both("");
-    let inherited = "retention.ms=7 segment.ms=7 delete.retention.ms=-1 min.insync.replicas=1 compression.type=lz4";
-    survey.old.topics.insert("orders".to_owned(), topic(inherited, "cleanup.policy=compact flush.bytes=1"));
-    let before = planned(&survey, "").0.pop().unwrap();
-    assert_eq!(before["metadata"]["annotations"], json!({"strimzi.io/managed": "false"}));
-    let kept = "retention.ms=7 delete.retention.ms=9223372036854775807 compression.type=lz4 cleanup.policy=compact";
-    assert_eq!(before["spec"], json!({"partitions": 3, "config": config(kept)}));
-
+fn deleting_or_pruning_the_manifests_deletes_no_topic() {
     let copy = topic("segment.ms=7", "retention.ms=99 ottla.hold=fence leader.replication.throttled.replicas=*");
-    survey.new.moved.insert("orders".to_owned(), TopicFacts { partitions: 4, ..copy });
-    let after = planned(&survey, "").0.pop().unwrap();
-    assert_eq!(after["metadata"], json!({"name": "orders", "labels": {"strimzi.io/cluster": "shop"}}));
-    assert_eq!(after["spec"], json!({"partitions": 4, "config": {"retention.ms": "99"}}));
-    assert!(planned(&survey, "--no-kafka-topics").0.iter().all(|one| one["kind"] != "KafkaTopic"));
+    let mut survey = both("");
+    for moved in [BTreeMap::new(), BTreeMap::from([("orders".to_owned(), copy.clone())])] {
+        survey.new.moved = moved;
+        // Even an unmanaged one would take the owner's KafkaTopic of the same name along.
+        assert!(planned(&survey, "").0.iter().all(|one| one["kind"] != "KafkaTopic"));
+    }
+    let resource = topics::render("shop", "orders", &copy);
+    assert_eq!(resource["metadata"], json!({"name": "orders", "labels": {"strimzi.io/cluster": "shop"}}));
+    assert_eq!(
+        resource["spec"],
+        json!({"partitions": 3, "config": config("retention.ms=99 ottla.deletion.protection=true")})
+    );
+    assert!(ottla_plan::topics::asks_for_protection(&serde_json::from_value(resource).unwrap()));
 }
 
 #[test]
 fn every_topic_gets_a_kafka_topic_with_a_valid_name_of_its_own() {
-    let mut survey = both("");
     let long = "X".repeat(249);
     let names = ["a-b", "a_b", "A_b", "a..b", "a.-b", "_", "-a", "a.b", long.as_str()];
-    survey.old.topics = names.iter().map(|name| ((*name).to_owned(), topic("", ""))).collect();
     let form = regex_lite::Regex::new(r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$").unwrap();
     let mut topics = BTreeMap::new();
-    for one in planned(&survey, "").0.iter().filter(|one| one["kind"] == "KafkaTopic") {
+    for one in names.map(|name| topics::render("shop", name, &topic("", ""))) {
         let name = one["metadata"]["name"].as_str().unwrap();
         assert!(form.is_match(name) && name.len() <= 253, "{name}");
         topics.insert(name.to_owned(), one["spec"]["topicName"].as_str().unwrap_or(name).to_owned());
@@ -339,7 +336,7 @@ fn every_copy_with_a_weaker_guarantee_is_named() {
     }
     survey.old.topics.insert("inherits".to_owned(), topic("min.insync.replicas=1", ""));
     survey.old.topics.insert("synced".to_owned(), topic("write.caching=false segment.ms=-1 flush.bytes=1", ""));
-    let notes = |survey: &Survey| text(&planned(survey, "--no-kafka-topics").1, Kind::Note) + "\n";
+    let notes = |survey: &Survey| text(&planned(survey, "").1, Kind::Note) + "\n";
     for words in [
         "min.insync.replicas: will be 1, which is weaker than the new cluster's default of 2; this affects a, b, c, d, e, f\n",
         "ottla.journal.bytes; this affects synced\n",
@@ -353,7 +350,7 @@ fn every_copy_with_a_weaker_guarantee_is_named() {
 
 #[test]
 fn an_outline_of_a_secret_is_refused_until_it_is_filled_in() {
-    let mut survey = both("security.protocol=SSL\nssl.keystore.key=k");
+    let mut survey = both("security.protocol=SASL_SSL\nssl.keystore.key=k\nsasl.mechanism=PLAIN\nsasl.jaas.config=j");
     survey.old.passwords = ["ada", "007"].map(|name| (name.to_owned(), BTreeSet::new())).into();
     let lines = secrets::outline(&planned(&survey, "").1.secrets);
     assert!(lines.iter().all(|line| line.starts_with('#')), "{lines:#?}");
@@ -368,5 +365,12 @@ fn an_outline_of_a_secret_is_refused_until_it_is_filled_in() {
         assert_eq!(remarks.iter().all(|remark| remark.level != Level::Error), is_valid, "{yaml}{remarks:#?}");
     }
     let entries = Vec::from_iter(ottla_yaml::values(&filled).unwrap().iter().map(|one| one["stringData"].clone()));
-    assert_eq!(entries, [json!({"user.crt": "value", "user.key": "value"}), json!({"007": "value", "ada": "value"})]);
+    assert!(outline.contains(r#"plain.PlainLoginModule required username="USER" password="PASSWORD";]"#), "{outline}");
+    assert_eq!(
+        entries,
+        [
+            json!({"sasl.jaas.config": "value", "user.crt": "value", "user.key": "value"}),
+            json!({"007": "value", "ada": "value"})
+        ]
+    );
 }

@@ -1,94 +1,28 @@
-//! Renders a KafkaTopic for each topic that moves, and names the copies that protect records less well than expected.
+//! Renders a KafkaTopic for each topic that has moved. It describes the copy, so applying it changes no retention.
 //!
-//! Until a topic has moved, its KafkaTopic is unmanaged: the operator could otherwise create the topic before the mirror
-//! does, or apply settings that the source has changed since. Afterwards the KafkaTopic describes the copy instead of the
-//! source, so applying it changes nothing, even if the owner has altered the copy.
+//! These resources never share a file with the mirror, which its owner deletes in the end. Marking them as unmanaged would
+//! not make that safe: `kubectl delete -f` goes by name, and would delete the owner's own KafkaTopics with their topics.
 
-use std::collections::BTreeMap;
-
-use ottla_config::catalogue::{HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
-use ottla_mirroring::arrival::{LOST_SYNC, TopicConfig, carry_config, is_safer, loses_sync, plan_overrides};
-use ottla_mirroring::{Config, Settings};
+use ottla_config::catalogue::{DELETION_PROTECTION_KEY, HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY};
 use ottla_model::names;
 use ottla_records::crc::crc32c;
 use serde_json::{Value, json};
 
-use super::survey::{NewCluster, Survey, TopicFacts};
-use super::{Arguments, Findings};
+use super::survey::TopicFacts;
 
 /// Leaves room for a checksum within the 253 characters of a resource's name.
 const STEM_LENGTH_MAX: usize = 240;
 
-/// Builds the resources.
-pub(super) fn render(
-    arguments: &Arguments,
-    settings: &Settings,
-    survey: &Survey,
-    findings: &mut Findings,
-) -> Vec<Value> {
-    let Survey { old, new, .. } = survey;
-    let copy = |(name, source)| (name, new.moved.get(name).cloned().unwrap_or_else(|| foresee(settings, source, new)));
-    let copies: BTreeMap<&String, TopicFacts> = old.topics.iter().map(copy).collect();
-    inspect_durability(survey, &copies, findings);
-    if arguments.no_kafka_topics {
-        return Vec::new();
-    }
-    if new.lacks_topic_operator {
-        findings.note("KafkaTopics", "are not written, because the new Kafka has no topicOperator");
-        return Vec::new();
-    }
-    let (moved, waiting): (Vec<&String>, Vec<&String>) = copies.keys().partition(|name| new.moved.contains_key(**name));
-    let detail = "replace any of the same names, and stay unmanaged until you plan again after the release of";
-    findings.note_all("KafkaTopics", detail, waiting);
-    findings.note_all("KafkaTopics", "now manage these topics, so deleting the resource deletes the topic", moved);
-    copies.iter().map(|(name, copy)| resource(name, copy, new)).collect()
-}
-
-/// Returns the copy that the mirror will make of a topic.
-fn foresee(settings: &Settings, source: &TopicFacts, new: &NewCluster) -> TopicFacts {
-    let blank = TopicConfig { effective: carry_config(settings, &new.topic_defaults).values, overrides: Config::new() };
-    let known = Some(&blank).filter(|_| !new.topic_defaults.is_empty());
-    let overrides = plan_overrides(settings, &source.config, known).values;
-    let effective = blank.effective.into_iter().chain(overrides.clone()).collect();
-    TopicFacts { partitions: source.partitions, config: TopicConfig { effective, overrides } }
-}
-
-fn inspect_durability(survey: &Survey, copies: &BTreeMap<&String, TopicFacts>, findings: &mut Findings) {
-    let defaults = &survey.new.topic_defaults;
-    if defaults.is_empty() {
-        let detail =
-            "cannot be compared with the new cluster's default, which is hidden; allow DescribeConfigs on that cluster";
-        findings.note("min.insync.replicas", detail);
-    }
-    let mut weaker: BTreeMap<(&str, String), Vec<&str>> = BTreeMap::new();
-    for (name, copy) in copies {
-        for (key, value) in &copy.config.overrides {
-            if let Some(default) = defaults.get(key).filter(|default| is_safer(key, default, value)) {
-                let detail = format!("will be {value}, which is weaker than the new cluster's default of {default}");
-                weaker.entry((key, detail)).or_default().push(name);
-            }
-        }
-        if loses_sync(&survey.old.topics[*name].config.effective, &copy.config.effective) {
-            weaker.entry(("write.caching", LOST_SYNC.to_owned())).or_default().push(name);
-        }
-    }
-    // The owner must decide about each of these topics, so the list is not shortened.
-    for ((key, detail), names) in weaker {
-        findings.note(key, format!("{detail}; this affects {}", names.join(", ")));
-    }
-}
-
-/// Leaves `replicas` out, so that no partition is reassigned.
-fn resource(topic: &str, copy: &TopicFacts, new: &NewCluster) -> Value {
+/// Builds the resource for a topic of the Kafka resource `kafka`. It has no `replicas`, so no partition is reassigned.
+pub(super) fn render(kafka: &str, topic: &str, copy: &TopicFacts) -> Value {
     let mut config = copy.config.overrides.clone();
     config.retain(|key, _| {
         ![HOLD_KEY, IMPORT_KEY, IMPORT_SOURCE_KEY].contains(&key.as_str()) && !key.ends_with(".throttled.replicas")
     });
+    // A later plan lacks the topics that the old cluster no longer has, and a GitOps tool would prune their resources.
+    config.entry(DELETION_PROTECTION_KEY.to_owned()).or_insert_with(|| "true".to_owned());
     let name = resource_name(topic);
-    let mut metadata = json!({"name": name, "labels": {(names::CLUSTER): new.kafka}});
-    if !new.moved.contains_key(topic) {
-        metadata["annotations"] = json!({(names::MANAGED): "false"});
-    }
+    let metadata = json!({"name": name, "labels": {(names::CLUSTER): kafka}});
     let mut spec = json!({"partitions": copy.partitions, "config": config});
     if name != topic {
         spec["topicName"] = json!(topic);

@@ -62,7 +62,6 @@ fn a_registry_beside_logins_refuses_strangers_and_takes_the_schemas_of_a_migrati
     for registry in ["new", new_url] {
         assert_eq!(local.said(&[&plan[..], &["--registry", registry]].concat()).unwrap(), manifests);
     }
-    assert!(!manifests.contains("KafkaTopic"), "the Kafka has no topicOperator");
     local.write("migration.yaml", &manifests).unwrap();
     let has_arrived =
         || Ok(local.said(&["schemas", "list", "--registry", "new"])?.contains("orders-value").then_some(()));

@@ -99,8 +99,7 @@ impl Clusters {
         self.new.write("secrets.yaml", &format!("---\n{login}\n---\n{}\n", passwords()))?;
         self.new.apply(&documents)?;
         for document in &documents {
-            let condition = if document["kind"] == "KafkaTopic" { "Unmanaged" } else { "Ready" };
-            self.new.await_condition(&name_of(document), condition, "")?;
+            self.new.await_condition(&name_of(document), "Ready", "")?;
         }
         self.await_status("/summary/isReady", |ready| ready.as_bool() == Some(true))
     }
