@@ -7,7 +7,7 @@ mod mismatch;
 mod scalar;
 
 use crate::error::Error;
-use crate::value::{self, Value};
+use crate::value::Value;
 use crate::{avro, json, protobuf};
 pub(crate) use mismatch::{Fit, Mismatch, listed};
 pub(crate) use scalar::{from_bytes, to_float, to_integer};
@@ -53,9 +53,18 @@ impl Codec {
     /// # Errors
     /// When the bytes are not data of this schema, or exceed a limit. JSON is not checked against its schema.
     pub fn decode(&self, bytes: &[u8]) -> Result<Datum<'_>, Error> {
+        self.decode_with_fields(bytes, &|_| false)
+    }
+
+    /// Decodes data so that each field whose name `is_needed` appears under that name. The standard JSON of Protobuf's
+    /// well-known types leaves their own fields out, so a mask would not find them.
+    ///
+    /// # Errors
+    /// See [`Codec::decode`].
+    pub fn decode_with_fields(&self, bytes: &[u8], is_needed: &dyn Fn(&str) -> bool) -> Result<Datum<'_>, Error> {
         let decoded = match &self.0 {
             Rules::Avro(schema, _) => schema.decode(bytes, &mut Meter::new()),
-            Rules::Protobuf(types) => types.decode(bytes, &mut Meter::new()),
+            Rules::Protobuf(types) => types.decode(bytes, is_needed),
             Rules::Json(_) => {
                 let text = str::from_utf8(bytes).map_err(|_| Error::invalid("invalid JSON: not UTF-8"))?;
                 Ok(Datum { value: Value::parse(text)?, type_name: None, unread: 0 })
@@ -69,7 +78,7 @@ impl Codec {
     /// # Errors
     /// When the text is not JSON, does not fit the schema, or fits it in two ways. The message names the field.
     pub fn encode(&self, text: &str, type_name: Option<&str>) -> Result<Vec<u8>, Error> {
-        let (value, meter) = (value::parse_with_unique_keys(text)?, &mut Meter::new());
+        let (value, meter) = (Value::parse_with_unique_keys(text)?, &mut Meter::new());
         Ok(match &self.0 {
             Rules::Avro(schema, notation) => schema.encode(&value, *notation, meter)?,
             Rules::Protobuf(types) => types.encode(&value, type_name, meter)?,

@@ -12,7 +12,7 @@ use indexmap::IndexMap;
 
 use crate::error::Error;
 pub use number::Number;
-pub(crate) use parse::{NUMBER_BYTES_MAX, parse, parse_with_comments, parse_with_unique_keys};
+pub(crate) use parse::{NUMBER_BYTES_MAX, parse, parse_with_comments};
 
 /// The members of an object, in the order of the text. Equality ignores that order.
 pub type Object = IndexMap<String, Value>;
@@ -41,6 +41,14 @@ impl Value {
     /// When the text is not JSON, or is nested more than 64 levels deep.
     pub fn parse(text: &str) -> Result<Self, Error> {
         parse::parse_data(text, false)
+    }
+
+    /// Parses the JSON of a message that will be encoded.
+    ///
+    /// # Errors
+    /// As for [`Value::parse`], and when a key is repeated, because one of its values would be lost.
+    pub fn parse_with_unique_keys(text: &str) -> Result<Self, Error> {
+        parse::parse_data(text, true)
     }
 
     /// Returns an integer.

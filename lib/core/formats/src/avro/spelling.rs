@@ -82,9 +82,10 @@ impl Spelling {
                 self.has_base64 = true;
                 Ok(bytes)
             }
-            // Nobody types a control character, except for white space.
+            // Nobody types a control character, except for white space. But people type amounts such as "12,50".
             (None, Some(bytes), notation)
-                if notation == Notation::Mixed || text.chars().any(|one| one.is_control() && !one.is_whitespace()) =>
+                if (notation == Notation::Mixed && decimal.is_none())
+                    || text.chars().any(|one| one.is_control() && !one.is_whitespace()) =>
             {
                 self.on_avro_json();
                 Ok(bytes)
@@ -100,6 +101,11 @@ impl Type {
     pub(super) fn is_usual(&self, value: &Value) -> bool {
         match (&self.kind, value) {
             (Kind::Primitive("int" | "long"), Value::Number(number)) => number.is_integer(),
+            // The shortest spelling of a large float is another whole number, which a later branch may hold exactly.
+            (Kind::Primitive(keyword @ ("float" | "double")), Value::Number(number)) if number.is_integer() => {
+                let nearest = if *keyword == "float" { f64::from(number.as_f64() as f32) } else { number.as_f64() };
+                format!("{nearest:.0}") == number.as_str()
+            }
             (Kind::Primitive("bytes") | Kind::Fixed(_), Value::String(text)) => base64(text).is_some(),
             (Kind::Primitive("bytes") | Kind::Fixed(_), Value::Object(_)) => false,
             _ => true,

@@ -14,12 +14,16 @@ use crate::limits::Budget;
 use crate::value::Value;
 
 /// Returns each document with its address, and without the `unchecked` patterns. The first is the schema itself.
+///
+/// Only the `used` references must have a target. The crate would also ask for those in unused definitions.
 pub(super) fn bundle(
     resources: &Resources<'_>,
+    used: &BTreeSet<String>,
     unchecked: &BTreeSet<&str>,
     budget: &mut Budget,
 ) -> Result<Vec<(String, Json)>, Error> {
-    let mut bundler = Bundler { resources, unchecked, budget, targets: BTreeSet::new(), addresses: BTreeMap::new() };
+    let mut bundler =
+        Bundler { resources, used, unchecked, budget, targets: BTreeSet::new(), addresses: BTreeMap::new() };
     // The first pass finds the targets.
     for document in resources.documents() {
         bundler.schema(document)?;
@@ -43,6 +47,7 @@ pub(super) fn to_json(value: &Value) -> Result<Json, Error> {
 
 struct Bundler<'b, 'v> {
     resources: &'b Resources<'v>,
+    used: &'b BTreeSet<String>,
     unchecked: &'b BTreeSet<&'b str>,
     budget: &'b mut Budget,
     targets: BTreeSet<*const Value>,
@@ -69,6 +74,11 @@ impl<'v> Bundler<'_, 'v> {
                 ("contentMediaType" | "contentEncoding", Value::String(_)) => continue,
                 ("pattern", Value::String(pattern)) if self.unchecked.contains(pattern.as_str()) => continue,
                 ("pattern", Value::String(pattern)) => portable(pattern).into(),
+                ("$ref" | "$dynamicRef", Value::String(reference))
+                    if !self.used.contains(reference) && self.resources.find(at, reference, self.budget)?.is_none() =>
+                {
+                    continue;
+                }
                 ("$ref" | "$dynamicRef", Value::String(reference)) => self.reference(at, keyword, reference)?.into(),
                 (name, _) if DATA.contains(&name) => to_json(value)?,
                 (name, Value::Object(schemas)) if SCHEMA_MAPS.contains(&name) => {

@@ -60,8 +60,8 @@ impl Validator {
             jsonschema::options().offline().with_pattern_options(patterns).with_pattern_cache(PatternCache::new());
         // A registry takes all of Java's syntax. Without this, one such pattern would refuse every record.
         let is_unknown = |pattern: &&str| options.build(&json!({"pattern": portable(pattern)})).is_err();
-        let documents =
-            bundle(&resources, &outline.patterns.iter().map(String::as_str).filter(is_unknown).collect(), budget)?;
+        let unchecked = outline.patterns.iter().map(String::as_str).filter(is_unknown).collect();
+        let documents = bundle(&resources, &outline.references, &unchecked, budget)?;
         // The crate checks only this schema against its meta-schema, which is stricter than a registry.
         let entry = json!({"$ref": documents[0].0});
         let registry =

@@ -22,6 +22,8 @@ pub(super) struct Outline {
     chain: usize,
     /// The regular expressions of `pattern` and `patternProperties`.
     pub(super) patterns: BTreeSet<String>,
+    /// The texts of `$ref` and `$dynamicRef`.
+    pub(super) references: BTreeSet<String>,
 }
 
 /// The subschemas that one applies to its own value, to a member with a certain name, and to any member or item.
@@ -36,7 +38,7 @@ impl Outline {
     pub(super) fn of(resources: &Resources<'_>, budget: &mut Budget) -> Result<Self, Error> {
         let (mut places, mut ids) =
             (vec![resources.root()], BTreeMap::from([(std::ptr::from_ref(resources.root().value), 0)]));
-        let mut outline = Self { nodes: Vec::new(), chain: 0, patterns: BTreeSet::new() };
+        let mut outline = Self { nodes: Vec::new(), chain: 0, patterns: BTreeSet::new(), references: BTreeSet::new() };
         while let Some(&at) = places.get(outline.nodes.len()) {
             let mut node = Node::default();
             for (keyword, value) in at.value.as_object().into_iter().flatten() {
@@ -45,6 +47,7 @@ impl Outline {
                 match (keyword.as_str(), value) {
                     ("pattern", Value::String(pattern)) => outline.patterns.extend([pattern.clone()]),
                     ("patternProperties", Value::Object(all)) => outline.patterns.extend(all.keys().cloned()),
+                    ("$ref" | "$dynamicRef", Value::String(text)) => outline.references.extend([text.clone()]),
                     _ => {}
                 }
                 let reached = applied.into_iter().map(|place| {

@@ -19,11 +19,6 @@ pub(crate) fn parse_with_comments(text: &str, limits: &Limits) -> Result<Value, 
     Parser { text, at: 0, depth_max: limits.depth_max, allows_comments: true, has_unique_keys: false }.document()
 }
 
-/// Parses the JSON of a message that will be encoded. A repeated key is refused, because one of its values would be lost.
-pub(crate) fn parse_with_unique_keys(text: &str) -> Result<Value, Error> {
-    parse_data(text, true)
-}
-
 pub(super) fn parse_data(text: &str, has_unique_keys: bool) -> Result<Value, Error> {
     let parser = Parser { text, at: 0, depth_max: DEPTH_MAX, allows_comments: false, has_unique_keys };
     parser.document().map_err(|error| match error {

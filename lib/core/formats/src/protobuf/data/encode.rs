@@ -31,7 +31,7 @@ fn message(descriptor: &MessageDescriptor, value: &Value, meter: &mut Meter, dep
         (_, Value::Object(members)) => fields(descriptor, members, meter, depth),
         (Form::Wrapper, _) if let Some(only) = descriptor.get_field(1) => {
             let mut message = DynamicMessage::new(descriptor.clone());
-            set(&mut message, &only, value, meter, depth).map(|()| message)
+            set(&mut message, &only, value, meter, depth + 1).map(|()| message)
         }
         _ => Err(Mismatch::must_be(format_args!("a {}", descriptor.full_name()), value)),
     }
@@ -113,8 +113,8 @@ fn fields(descriptor: &MessageDescriptor, members: &Object, meter: &mut Meter, d
 
 /// Returns whether `null` is a value of the field, rather than its absence.
 fn holds_null(field: &FieldDescriptor) -> bool {
-    let type_name = field.field_descriptor_proto().type_name();
-    !field.is_list() && [".google.protobuf.Value", ".google.protobuf.NullValue"].contains(&type_name)
+    let is_value = field.field_descriptor_proto().type_name() == ".google.protobuf.Value";
+    !field.is_list() && (is_value || pool::is_null_value(&field.kind()))
 }
 
 fn set(
@@ -197,7 +197,7 @@ fn item(kind: &Kind, value: &Value, meter: &mut Meter, depth: usize) -> Fit<Item
             )
         }
         (Kind::Message(descriptor), _) => Item::Message(message(descriptor, value, meter, depth)?),
-        (Kind::Enum(symbols), Value::Null) if symbols.full_name() == "google.protobuf.NullValue" => Item::EnumNumber(0),
+        (_, Value::Null) if pool::is_null_value(kind) => Item::EnumNumber(0),
         (Kind::Enum(symbols), _) => {
             let named = value.as_str().and_then(|name| symbols.get_value_by_name(name)).map(|found| found.number());
             let names = || data::listed(symbols.enum_descriptor_proto().value.iter().map(|one| one.name()));

@@ -23,6 +23,8 @@ use crate::protobuf::{BUILT_IN, Schema, descriptor};
 
 /// Ends the name of a map's entry type. No declared name has a space.
 const ENTRY: &str = " entry";
+/// Each enum has this name, in a scope of its own. Unlike the crate, a registry lets two enums have a value of one name.
+const ENUM: &str = "the enum";
 
 /// The complete definitions of the package `google.protobuf`.
 static WELL_KNOWN: LazyLock<Vec<File>> = LazyLock::new(|| {
@@ -41,13 +43,17 @@ pub(super) fn entry_fields(kind: &Kind) -> Option<(FieldDescriptor, FieldDescrip
     entry.get_field(1).zip(entry.get_field(2))
 }
 
+/// Returns whether this is the enum whose only value stands for JSON's `null`.
+pub(super) fn is_null_value(kind: &Kind) -> bool {
+    kind.as_enum().is_some_and(|found| found.full_name().strip_suffix(ENUM) == Some("google.protobuf.NullValue scope."))
+}
+
 impl Schema {
     pub(super) fn pool(&self, budget: &mut Budget) -> Result<DescriptorPool, Error> {
         let others = BUILT_IN.iter().chain(&*WELL_KNOWN).chain(self.dependencies.iter().map(|(_, file)| file));
         let index = Index::new(others, &self.file, budget)?;
         let root = Builder { index: &index, budget }.scope(ROOT)?;
-        let file =
-            FileDescriptorProto { message_type: root.nested_type, enum_type: root.enum_type, ..Default::default() };
+        let file = FileDescriptorProto { message_type: root.nested_type, ..Default::default() };
         let mut pool = DescriptorPool::new();
         let invalid =
             |error| Error::invalid(format!("Protobuf does not allow the schema: {}", excerpt(&format!("{error}"))));
@@ -74,7 +80,8 @@ impl<'f> Builder<'_, 'f> {
                 }
                 Definition::Enum(declared) if !declared.values.is_empty() => {
                     self.budget.spend(steps * (1 + declared.values.len()))?;
-                    scope.enum_type.push(enumeration(declared));
+                    let (name, enum_type) = (Some(format!("{name} scope")), vec![enumeration(declared)]);
+                    scope.nested_type.push(DescriptorProto { name, enum_type, ..Default::default() });
                 }
                 Definition::Enum(_) | Definition::Extension(_) => {}
             }
@@ -87,7 +94,7 @@ impl<'f> Builder<'_, 'f> {
     }
 
     fn fields(&mut self, id: Id, message: &'f Message, scope: &mut DescriptorProto) -> Result<(), Error> {
-        let oneof = |name: &String| OneofDescriptorProto { name: Some(name.clone()), options: None };
+        let oneof = |name: &String| OneofDescriptorProto { name: Some(format!("{name} oneof")), options: None };
         scope.oneof_decl = message.oneofs.iter().map(|declared| oneof(&declared.name)).collect();
         let mut names: BTreeSet<String> = message.all_fields().map(|(field, _)| name(field)).collect();
         for (field, oneof) in message.all_fields() {
@@ -140,6 +147,8 @@ impl<'f> Builder<'_, 'f> {
             Resolved::Map(..) | Resolved::Unknown(_) => return Ok(None),
         };
         let type_name = target.map(|id| self.index.full_name(id, self.budget)).transpose()?;
+        let type_name =
+            type_name.map(|name| if code == Type::Enum as i32 { format!("{name} scope.{ENUM}") } else { name });
         let (name, number) = (Some(name.into()), Some(number));
         Ok(Some(FieldDescriptorProto { name, number, r#type: Some(code), type_name, ..Default::default() }))
     }
@@ -152,7 +161,7 @@ fn enumeration(declared: &Enum) -> EnumDescriptorProto {
         options: None,
     };
     EnumDescriptorProto {
-        name: Some(declared.name.clone()),
+        name: Some(ENUM.into()),
         value: declared.values.iter().map(|one| value(&one.name, one.number)).collect(),
         options: Some(EnumOptions { allow_alias: Some(true), ..Default::default() }),
         ..Default::default()

@@ -107,6 +107,11 @@ fn a_union_never_guesses_its_branch() {
         1e300 | {"double":1e300}"#,
     );
     check_meaning(&codec(Format::Avro, r#"["long","double"]"#), "7 | {\"long\":7}\n7.0 | {\"double\":7.0}");
+    check_meaning(&codec(Format::Avro, r#"["float","long"]"#), r#"123456790 | {"long":123456790}"#);
+    check_meaning(
+        &codec(Format::Avro, r#"["double","long"]"#),
+        r#"1700000000000000100 | {"long":1700000000000000100}"#,
+    );
     check_meaning(
         &codec(Format::Avro, r#"["null",{"type":"map","values":{"type":"map","values":"int"}}]"#),
         r#"
@@ -133,6 +138,19 @@ fn a_string_is_not_taken_as_base64_in_a_record_that_confluent_has_printed() {
     );
     let strict = codec(Format::Avro, schema).for_avro_json();
     check_meaning(&strict, r#"{"a":"done","b":null,"note":null} | {"a":"ZG9uZQ==","b":null,"note":null}"#);
+}
+
+#[test]
+fn a_named_branch_does_not_turn_a_typed_amount_into_bytes() {
+    let schema = r#"{"type":"record","name":"R","fields":[{"name":"note","type":["null","string"]},
+        {"name":"price","type":{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}}]}"#;
+    check_meaning(
+        &codec(Format::Avro, schema),
+        r#"
+        {"note":{"string":"a"},"price":"12,50"} | price: must be a number; got "12,50"; if Confluent's tools
+        {"note":{"string":"a"},"price":"N/A"} | price: must be a number
+        {"note":{"string":"a"},"price":"\u0004â"} | {"note":"a","price":12.50}"#,
+    );
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn formats_are_checked_until_draft_7_and_patterns_unless_only_java_knows_them() 
 
 #[test]
 fn references_are_found_as_the_registry_finds_them_and_never_fetched() {
-    let text = r##"{"$id":"https://example.com/a/order","definitions":{"a b/c":{"type":"null"}},"properties":{
+    let text = r##"{"$id":"https://example.com/a/order","definitions":{"a b/c":{"type":"null"},"unused":{"$ref":"urn:gone"}},"properties":{
         "named":{"$ref":"shared types.json#/definitions/id"},"by_id":{"$ref":"urn:shared#/definitions/id"},
         "moved":{"$ref":"#/$defs/a b~1c"},"rooted":{"$id":"inner","items":{"$ref":"#/definitions/a%20b~1c"}}}}"##;
     let shared = r#"{"$schema":"http://json-schema.org/draft-04/schema","id":"urn:shared","definitions":{"id":{"minimum":0,"exclusiveMinimum":true}}}"#;

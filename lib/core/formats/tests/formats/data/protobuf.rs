@@ -54,7 +54,7 @@ fn protobuf_fields_may_have_their_json_names() {
 fn well_known_types_have_their_standard_form_and_keep_values_that_have_none() {
     let schema = "syntax = 'proto3'; message M { oneof one { google.protobuf.Timestamp at = 1; google.protobuf.Duration took = 2;
         google.protobuf.Any any = 3; google.protobuf.DoubleValue ratio = 4; google.protobuf.Value free = 5; google.type.DayOfWeek day = 6;
-        int64 big_id = 7; float small = 8; bytes raw = 9; } }";
+        int64 big_id = 7; float small = 8; bytes raw = 9; google.protobuf.FieldMask mask = 10; } }";
     let codec = codec(Format::Protobuf, schema);
     check_data(&codec, r#"000a060880e2cfaa06 | M | {"at":"2023-11-14T22:13:20Z"}"#);
     check_meaning(
@@ -67,6 +67,11 @@ fn well_known_types_have_their_standard_form_and_keep_values_that_have_none() {
         {"at":"2023-02-30T00:00:00Z"} | at: must be a google.protobuf.Timestamp
         {"at":"2016-12-31T23:59:60Z"} | at: must be a time with at most 9 places, and no leap second
         {"took":"0.0000000001s"} | took: must be a time with at most 9 places
+        {"at":{"seconds":1,"nanos":-5}} | {"at":{"seconds":1,"nanos":-5}}
+        {"took":{"seconds":1,"nanos":-5}} | {"took":{"seconds":1,"nanos":-5}}
+        {"mask":{"paths":["a_b","c"]}} | {"mask":"aB,c"}
+        {"mask":{"paths":["a,b"]}} | {"mask":{"paths":["a,b"]}}
+        {"mask":{"paths":[""]}} | {"mask":{"paths":[""]}}
         {"took":"-0.5s"} | {"took":"-0.500s"}
         {"any":{"bigId":"1","@type":"a/M"}} | {"any":{"@type":"a/M","big_id":1}}
         {"any":{"type_url":"a/M","value":"OAE="}} | {"any":{"@type":"a/M","big_id":1}}
@@ -84,6 +89,14 @@ fn well_known_types_have_their_standard_form_and_keep_values_that_have_none() {
     );
     // Of two fields of a oneof, the last counts.
     assert_eq!(codec.decode(&bytes("0030053801")).unwrap().value.to_json(), r#"{"big_id":1}"#);
+}
+
+#[test]
+fn enums_and_oneofs_may_repeat_the_names_around_them() {
+    let schema = "syntax = 'proto3'; enum A { UNKNOWN = 0; } enum B { UNKNOWN = 0; B = 1; }
+        message M { enum Kind { b = 0; } A a = 1; B b = 2; Kind Kind = 3; oneof id { int32 id = 4; } }";
+    let json = r#"{"a":"UNKNOWN","b":"B","Kind":"b","id":1}"#;
+    check_data(&codec(Format::Protobuf, schema), &format!("0010012001 | M | {json}"));
 }
 
 #[test]
@@ -119,6 +132,9 @@ fn hostile_data_is_bounded() {
     check("message A { repeated A a = 1; }", &[0x0a, 0].repeat(300_000), "more than 400000 parts");
     let any = "package google.protobuf; message Any { optional string type_url = 1; optional bytes value = 2; }";
     check(any, &nested(500, b"\x0a\x14/google.protobuf.Any\x12"), "64 levels");
+    let wrapper = "package google.protobuf; message BoolValue { optional BoolValue value = 1; }";
+    check(wrapper, &[], "64 levels");
+    assert!(codec(Format::Protobuf, wrapper).encode("true", None).unwrap_err().to_string().contains("64 levels"));
     let deep = format!("package {}a; {}{}", "a.".repeat(195), "message A {".repeat(195), "}".repeat(195));
     assert!(parse(Format::Protobuf, &deep, &[]).into_codec().is_ok());
 }
