@@ -9,7 +9,7 @@ use std::fmt::Write;
 use ottla_formats::{Codec, Value};
 use ottla_records::Record;
 use ottla_schema_log::framing::{InvalidHeader, read_message_indexes};
-use ottla_schema_log::{Framing, Side};
+use ottla_schema_log::{Framing, SchemaId, Side};
 use ottla_wire::{
     GroupRecordKey, GroupRecordValue, ShareRecordKey, ShareRecordValue, TransactionRecordKey, TransactionRecordValue,
     Union, WireError,
@@ -227,7 +227,7 @@ impl Decoder {
                 Part { format: Format::JsonSchema, ..part }
             }
             Err(reason) => Part::failed(bytes, format!("Schema {id} is not available: {reason}.")),
-            Ok((format, codec)) => as_datum(framing, *format, codec, side)
+            Ok((format, codec)) => as_datum(framing, *format, codec, side, &self.masks)
                 .unwrap_or_else(|error| Part::failed(bytes, format!("The bytes do not fit schema {id}: {error}."))),
         };
         // A large number begins like a schema id, but an id in a header is no coincidence.
@@ -259,6 +259,9 @@ impl Decoder {
         if part.suffix.is_some() {
             (part.suffix, part.raw) = (Some(HIDDEN.to_owned()), None);
         }
+        // If the registry has failed, such a key may still have a schema with a masked field.
+        let prefix = part.raw.and_then(Framing::read_prefix).filter(|_| !part.is_framed);
+        let has_unknown_guid = matches!(prefix, Some(Framing { id: SchemaId::Guid(_), .. }));
         match &mut part.content {
             // A composite key, such as `["shop", {"card": 1}]`, is shown, so its fields must be masked too.
             Content::Tree(value, source)
@@ -268,7 +271,7 @@ impl Decoder {
                 (*source, part.raw) = (None, None);
                 part
             }
-            _ if side == Side::Key && part.failure.is_none() => part,
+            _ if side == Side::Key && part.failure.is_none() && !has_unknown_guid => part,
             // The masked field may be anywhere in it. The decoder's own reason would quote it.
             _ => {
                 let failure = "It is hidden, because this topic has a mask and no fields can be read from it.";
@@ -358,13 +361,20 @@ fn bytes_of<'b>(record: &Record<'b>, side: Side) -> Option<&'b [u8]> {
 }
 
 /// Decodes data with its schema, or returns why it does not fit.
-fn as_datum<'b>(framing: &Framing<'b>, format: Format, codec: &Codec, side: Side) -> Result<Part<'b>, String> {
+fn as_datum<'b>(
+    framing: &Framing<'b>,
+    format: Format,
+    codec: &Codec,
+    side: Side,
+    masks: &Masks,
+) -> Result<Part<'b>, String> {
+    let decode = |bytes: &[u8]| codec.decode_with_fields(bytes, &|name| masks.has_step(name));
     let Framing { after_id, data, .. } = *framing;
     let decoded = if format == Format::Protobuf && framing.header.is_some() && !after_id.is_empty() {
         let (_, rest) = read_message_indexes(after_id).ok_or("the message indexes in its header are invalid")?;
-        codec.decode(&[&after_id[..after_id.len() - rest.len()], data].concat())
+        decode(&[&after_id[..after_id.len() - rest.len()], data].concat())
     } else {
-        codec.decode(data)
+        decode(data)
     };
     let datum = decoded.map_err(|error| error.to_string())?;
     let suffix = match (datum.unread, side) {

@@ -10,19 +10,6 @@ use ottla_schema_log::Side;
 pub(crate) const HIDDEN: &str = "••••";
 /// A shorter value is hidden entirely, because its last four characters would give most of it away.
 const LAST_FOUR_CHARACTERS_MIN: usize = 8;
-/// The fields of Protobuf's wrappers, times, `Any` and `Struct`.
-const WELL_KNOWN_FIELDS: [&str; 10] = [
-    "value",
-    "seconds",
-    "nanos",
-    "fields",
-    "values",
-    "struct_value",
-    "list_value",
-    "string_value",
-    "number_value",
-    "bool_value",
-];
 
 /// One configured mask.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -135,12 +122,17 @@ impl Masks {
         self.method(|target| matches!(target, Target::Field(_))).is_some()
     }
 
+    /// Returns whether a name is a step in the path of a masked field.
+    pub(crate) fn has_step(&self, name: &str) -> bool {
+        let is_step = |step: &String| step.eq_ignore_ascii_case(name);
+        self.method(|target| matches!(target, Target::Field(wanted) if wanted.iter().any(is_step))).is_some()
+    }
+
     /// Masks the named fields of a value.
     pub(crate) fn apply<'v>(&self, value: &'v mut Value, path: &mut Vec<&'v str>) {
         let names = || path.iter().flat_map(|name| name.split('.'));
-        let is_single = !matches!(value, Value::Object(members) if !members.contains_key("@type"));
-        let applies = |wanted| is_below(wanted, names()) || is_unwrapped(wanted, names(), is_single);
-        if let Some(method) = self.method(|target| matches!(target, Target::Field(wanted) if applies(wanted))) {
+        if let Some(method) = self.method(|target| matches!(target, Target::Field(wanted) if is_below(wanted, names())))
+        {
             *value = match &*value {
                 Value::Null => Value::Null,
                 Value::String(text) => Value::String(self.disguise(method, text)),
@@ -176,7 +168,7 @@ impl Masks {
         }
     }
 
-    fn method<'m>(&'m self, applies: impl Fn(&'m Target) -> bool) -> Option<Method> {
+    fn method(&self, applies: impl Fn(&Target) -> bool) -> Option<Method> {
         self.targets.iter().filter(|(target, _)| applies(target)).map(|(_, method)| *method).min()
     }
 }
@@ -185,17 +177,6 @@ impl Masks {
 /// union, must not defeat a mask.
 fn is_below<'p>(wanted: &[String], mut path: impl Iterator<Item = &'p str>) -> bool {
     wanted.iter().all(|wanted| path.any(|name| name.eq_ignore_ascii_case(wanted)))
-}
-
-/// Returns whether a path leads to the wanted field through Protobuf's well-known types, whose own fields JSON leaves out.
-/// A mask may be written from the `.proto` file: `email.value` is the single value `email`.
-fn is_unwrapped<'p>(wanted: &[String], path: impl Iterator<Item = &'p str> + Clone, is_single: bool) -> bool {
-    let is_left_out = |name: &&String| WELL_KNOWN_FIELDS.contains(&name.as_str());
-    let (shown, mut rest) = (|| wanted.iter().filter(|name| !is_left_out(name)), path.clone());
-    wanted.iter().any(|name| is_left_out(&name))
-        && (is_single || !wanted.last().is_some_and(|name| is_left_out(&name)))
-        && shown().next_back().zip(path.last()).is_some_and(|(wanted, name)| name.eq_ignore_ascii_case(wanted))
-        && shown().all(|wanted| rest.any(|name| name.eq_ignore_ascii_case(wanted)))
 }
 
 fn is_match(pattern: &str, name: &str) -> bool {

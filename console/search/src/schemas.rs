@@ -9,8 +9,8 @@ use crate::decode::Format;
 
 /// The schemas that one reader looks up. Binary data that happens to begin with a zero has a new id in every message.
 const SCHEMAS_MAX: usize = 100;
-/// The GUIDs that may prove unavailable before no further prefix is tried as one. Many binary formats begin with the
-/// byte 1, and each of their messages would cost a call.
+/// The GUIDs that are tried for the keys, and for the values, before giving up if none was found. Many binary formats begin
+/// with the byte 1, and each of their messages would cost a call.
 const MISSED_GUIDS_MAX: usize = 8;
 
 /// A schema that a topic's keys or values name. Their subjects may be in different contexts, each with its own ids.
@@ -26,7 +26,6 @@ pub struct Lookup {
 #[derive(Debug, Default)]
 pub struct Schemas {
     known: BTreeMap<Lookup, Result<(Format, Codec), String>>,
-    missed_guids: usize,
 }
 
 impl Schemas {
@@ -36,7 +35,6 @@ impl Schemas {
             let format = Format::from(schema.format());
             schema.into_codec().map(|codec| (format, codec)).map_err(|error| error.to_string())
         };
-        self.missed_guids += usize::from(schema.is_err() && matches!(lookup.id, SchemaId::Guid(_)));
         self.known.insert(lookup, schema.and_then(prepare));
     }
 
@@ -56,7 +54,11 @@ impl Schemas {
 
     /// Returns whether the first bytes of a key or a value only look like a GUID.
     pub(crate) fn is_coincidence(&self, lookup: Lookup) -> bool {
-        matches!(lookup.id, SchemaId::Guid(_))
-            && self.get(lookup).map_or(MISSED_GUIDS_MAX <= self.missed_guids, |known| known.is_err())
+        let is_guid = |one: &Lookup| one.side == lookup.side && matches!(one.id, SchemaId::Guid(_));
+        let is_futile = || {
+            let tried = || self.known.iter().filter(|(one, _)| is_guid(one));
+            MISSED_GUIDS_MAX <= tried().count() && tried().all(|(_, schema)| schema.is_err())
+        };
+        is_guid(&lookup) && self.get(lookup).map_or_else(is_futile, |known| known.is_err())
     }
 }

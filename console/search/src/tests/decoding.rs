@@ -73,6 +73,40 @@ fn binary_data_that_begins_like_a_guid_costs_few_lookups() {
         assert_eq!((part.format, part.failure), (Format::Hex, None));
     }
     assert_eq!(lookups, 8);
+    let [key, value] =
+        [Side::Key, Side::Value].map(|side| Lookup { side, id: Framing::read_prefix(&[1; 17]).unwrap().id });
+    assert!(decoder.schemas.is_coincidence(value) && !decoder.schemas.is_coincidence(key));
+}
+
+#[test]
+fn a_mask_hides_a_key_whose_guid_is_not_available() {
+    let log = single(Some(&[&[1; 17], &ORDER[5..]].concat()), None, &[]);
+    assert_eq!(shown(&log, Side::Key, decoder("card", "hide")), "Text! masked ••••");
+}
+
+#[test]
+fn a_mask_finds_the_fields_of_well_known_types() {
+    let text = "syntax = 'proto3'; message M { map<string, google.protobuf.StringValue> tags = 1;
+        google.protobuf.Struct extra = 2; google.protobuf.Any packed = 3; google.protobuf.Timestamp born = 4; string id = 5; }";
+    let schema =
+        || Schema::parse(ottla_formats::Format::Protobuf, text, &[], Validation::Stored, &Limits::default()).unwrap();
+    for (json, masks) in [
+        (r#""tags":{"a":"1999"}"#, "tags.a tags.a.value tags.a.VALUE tags.value value"),
+        (r#""extra":{"a":{"b":"1999"}}"#, "extra.a.b extra.fields extra.string_value a.struct_value string_value"),
+        (
+            r#""packed":{"@type":"a/M","tags":{"a":"1999"}}"#,
+            "packed.tags packed.value packed.value.tags tags.a,x.value",
+        ),
+        (r#""born":"1999-01-01T00:00:00Z""#, "born born.seconds seconds"),
+    ] {
+        let data = schema().into_codec().unwrap().encode(&format!(r#"{{{json},"id":"open"}}"#), None).unwrap();
+        for fields in masks.split(' ') {
+            let mut decoder = decoder(fields, "hide");
+            decoder.schemas.insert(Lookup { side: Side::Value, id: SchemaId::Number(2) }, Ok(schema()));
+            let text = shown(&value(&[b"\0\0\0\0\x02", &data[..]].concat()), Side::Value, decoder);
+            assert!(!text.contains("1999") && text.contains("••••") && text.contains("open"), "{fields}: {text}");
+        }
+    }
 }
 
 #[test]
@@ -100,7 +134,7 @@ fn message_pack_is_written_as_it_is_read() {
 
 #[test]
 fn a_mask_hides_its_field_or_else_everything() {
-    let cases: [(&str, &str, &[u8], &str); 11] = [
+    let cases: [(&str, &str, &[u8], &str); 9] = [
         ("card", "hide", br#"{"a":[{"CARD":{"n":1}}],"b":1.10}"#, r#"Json masked {"a":[{"CARD":"••••"}],"b":1.10}"#),
         (
             "card.n",
@@ -110,13 +144,6 @@ fn a_mask_hides_its_field_or_else_everything() {
         ),
         ("card.n", "last-four", br#"{"card.n":"1234567"}"#, r#"Json masked {"card.n":"••••"}"#),
         ("card", "hide", br#"{"card":"1","c\u0061rd":"2"}"#, r#"Json masked {"card":"••••"}"#),
-        (
-            "a.value",
-            "hide",
-            br#"{"a":1,"b":{"a":{"value":2,"c":3}}}"#,
-            r#"Json masked {"a":"••••","b":{"a":{"value":"••••","c":3}}}"#,
-        ),
-        ("a.fields.b", "hide", br#"{"a":{"b":{"c":1},"d":2}}"#, r#"Json masked {"a":{"b":"••••","d":2}}"#),
         ("card", "hide", ORDER, r#"Avro masked {"id":4711,"card":"••••","state":"PAID"}"#),
         ("card", "last-four", br#"{"card":"42424242""#, "Text! masked ••••"),
         ("card", "hide", br#"["42424242"]"#, "Text! masked ••••"),
