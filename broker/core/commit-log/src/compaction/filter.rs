@@ -24,6 +24,9 @@ use crate::walk::marker_of;
 
 /// Keys are looked up in chunks of this size. A compressed batch can have millions, and each takes 32 bytes here.
 const KEYS_AT_ONCE: usize = 1024;
+/// The start of the year 2200. A horizon replaces its batch's base timestamp, and Sarama keeps each record's distance from
+/// that in 64-bit nanoseconds, which span 292 years. A retention that ends later counts as unlimited.
+const HORIZON_MAX: Timestamp = Timestamp(7_258_118_400_000);
 
 /// The decision about a batch.
 #[derive(Debug, PartialEq, Eq)]
@@ -297,15 +300,17 @@ impl Filter {
     fn has_expired(&self, header: &BatchHeader) -> bool {
         header.delete_horizon().zip(self.wall).is_some_and(|(horizon, wall)| horizon <= wall)
             && header.next_offset() <= self.removable_end
+            // An unlimited retention has not replaced a horizon that was copied from a leader.
+            && self.horizon().is_some()
     }
 
     fn removed_with(&self, header: &BatchHeader) -> Removals {
         self.removed.unwrap_or_default().changed(header.next_offset(), self.wall.map_or(0, |wall| wall.0))
     }
 
-    /// Returns the horizon for a batch that begins to expire now.
+    /// Returns the horizon for a batch that begins to expire now, or `None` if nothing expires.
     fn horizon(&self) -> Option<Timestamp> {
-        Some(Timestamp(self.wall?.0.saturating_add(self.delete_retention_ms)))
+        Some(Timestamp(self.wall?.0.saturating_add(self.delete_retention_ms))).filter(|horizon| *horizon < HORIZON_MAX)
     }
 
     /// Decides the fate of a batch that has no records left.
@@ -344,6 +349,23 @@ mod tests {
             builder.push(Timestamp(0), Some(&key.to_be_bytes()), None, &[]);
         }
         builder.finish().unwrap()
+    }
+
+    #[test]
+    fn an_unlimited_retention_sets_no_horizon_and_reaches_none() {
+        const WALL: Timestamp = Timestamp(1_800_000_000_000);
+        let decide = |bytes: &[u8], retention_ms| {
+            let (map, unpacker) = (OffsetMap::new(1 << 20, 0.9), Unpacker::new(&LogSettings::default()));
+            let mut filter = Filter::new(map, unpacker, Offset(5)..Offset(5), Some(WALL), retention_ms);
+            filter.removable_end = Offset(5);
+            filter.decide(&BatchView::parse(bytes).unwrap(), false).unwrap()
+        };
+        let fresh = batch(Offset::ZERO, 0..1);
+        let Disposition::Replace(due) = decide(&fresh, 0) else { panic!("the batch gets a horizon") };
+        assert_eq!(decide(&due, 0), Disposition::Drop);
+        for retention_ms in [i64::MAX, i64::MAX / 1_000_000] {
+            assert_eq!([&fresh, &due].map(|bytes| decide(bytes, retention_ms)), [Disposition::Keep, Disposition::Keep]);
+        }
     }
 
     #[test]
