@@ -4,6 +4,8 @@
 //! Here the records are skipped as they arrive, and each partition gets MESSAGE_TOO_LARGE. The answer repeats only what
 //! the client has sent, so it needs no authorization.
 
+use std::time::Duration;
+
 use anyhow::{Context, Result, bail, ensure};
 use ottla_api::{Answer, Peer, Reply};
 use ottla_vocabulary::Uuid;
@@ -20,8 +22,12 @@ use crate::stream::Stream;
 
 /// The default of `socket.request.max.bytes`. A longer frame is more likely another protocol than a produce.
 const LENGTH_MAX: usize = 100 << 20;
-/// The most memory for the names and partitions of one request, which no budget counts. It holds 4,000 partitions.
-const OUTLINE_BYTES_MAX: usize = 16 << 10;
+/// The most memory for the names and partitions of one request, which no budget counts. It holds 1,000 partitions.
+const OUTLINE_BYTES_MAX: usize = 4 << 10;
+/// The partitions of each response that also get the reason. On all, it would make the response five times as large.
+const EXPLAINED_MAX: usize = 16;
+/// How long the request may take to arrive: the default timeout of clients. A slower peer would only keep the memory.
+const ARRIVAL_MAX: Duration = Duration::from_secs(30);
 /// The first version that names topics by their ids.
 const TOPIC_IDS_VERSION: i16 = 13;
 
@@ -54,7 +60,7 @@ pub(super) async fn answer(
     };
     let Ok(start) = frames.take_start(stream).await else { return Err(Some(reason)) };
     let rest = (&mut *stream).take((length - start.len()) as u64);
-    let Ok(Ok(bytes)) = timeout(limits.idle_max, refusal(&start, rest, &reason)).await else {
+    let Ok(Ok(bytes)) = timeout(ARRIVAL_MAX, refusal(&start, rest, &reason)).await else {
         return Err(Some(reason));
     };
     tracing::warn!(peer = %peer.address, listener = %peer.listener.name, "refused a produce: {reason}");
@@ -74,17 +80,18 @@ async fn refusal(start: &[u8], rest: impl AsyncRead + Unpin, reason: &str) -> Re
         topics.push(body.topic().await?);
     }
     copy_buf(&mut body.input, &mut sink()).await?;
-    let partition = |index: &i32| PartitionProduceResponse {
+    let mut reasons = std::iter::repeat_n(reason, EXPLAINED_MAX);
+    let mut partition = |index: &i32| PartitionProduceResponse {
         index: *index,
         error_code: ErrorCode::MessageTooLarge.code(),
         base_offset: -1,
-        error_message: Some(reason.into()),
+        error_message: reasons.next().map(Into::into),
         ..Default::default()
     };
     let responses = topics.iter().map(|topic| TopicProduceResponse {
         name: topic.name.as_str().into(),
         topic_id: topic.id,
-        partition_responses: topic.partitions.iter().map(partition).collect::<Vec<_>>().into(),
+        partition_responses: topic.partitions.iter().map(&mut partition).collect::<Vec<_>>().into(),
     });
     let response = ProduceResponse { responses: responses.collect::<Vec<_>>().into(), ..Default::default() };
     Ok(response_frame(&response, form.version, header.correlation_id)?.into_bytes())

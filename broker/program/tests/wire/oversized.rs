@@ -46,10 +46,25 @@ async fn a_produce_above_an_eighth_of_the_memory_limit_is_refused_for_each_parti
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_refusal_of_many_partitions_is_small() {
+    let folder = tempfile::tempdir().unwrap();
+    let broker = broker(folder.path(), &["--override=socket.request.max.bytes=10000"]).await;
+    let mut client = TcpStream::connect(broker.address).await.unwrap();
+    ask(&mut client, &ApiVersionsRequest::default(), 0, 0).await;
+    hear(&mut client).await;
+    ask(&mut client, &produce(&[7; 10], 450, 1), 9, 1).await;
+    let frame = hear(&mut client).await;
+    assert!(frame.len() < 32 << 10, "{} bytes", frame.len());
+    let (_, response) = read::<ProduceResponse<'_>>(&frame, 9);
+    assert_eq!(response.responses.iter().map(|topic| topic.partition_responses.len()).sum::<usize>(), 900);
+    broker.running.stop().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_large_produce_that_cannot_be_answered_loses_its_connection() {
     let folder = tempfile::tempdir().unwrap();
     let broker = broker(folder.path(), &["--override=socket.request.max.bytes=10000"]).await;
-    for request in [produce(&[7; 6000], 1, 0), produce(&[], 3000, 1)] {
+    for request in [produce(&[7; 6000], 1, 0), produce(&[7; 10], 600, 1)] {
         let mut client = TcpStream::connect(broker.address).await.unwrap();
         ask(&mut client, &ApiVersionsRequest::default(), 0, 0).await;
         hear(&mut client).await;
