@@ -207,6 +207,11 @@ impl Report {
         problems.map(|(subject, ongoing)| (subject.clone(), ongoing.text.clone())).collect()
     }
 
+    /// Returns whether a subject has this note.
+    pub(crate) fn has_note(&self, subject: &str, line: &str) -> bool {
+        self.state.lock().notes.get(subject).is_some_and(|lines| lines.iter().any(|one| one == line))
+    }
+
     /// Replaces a subject's notes in the summary of a migration.
     pub(crate) fn note(&self, subject: &'static str, lines: Vec<String>) {
         self.state.lock().notes.insert(subject, lines);

@@ -25,6 +25,8 @@ use crate::{Config, Context, Report, SettingError};
 const SCHEMAS: &str = "schemas";
 /// The note until the first complete round.
 const PENDING: &str = "the schemas have not been copied yet";
+/// The start of the note after it.
+const COPIED: &str = "the new registry has all";
 /// The pause between rounds. A new schema is unknown to the target for about this long.
 const PAUSE: Duration = Duration::from_secs(5);
 /// The time after which the target is compared again, although the source has not changed.
@@ -55,7 +57,7 @@ pub(crate) async fn run(context: &Context) -> Result<(), SettingError> {
                 continue;
             }
             let note = format!(
-                "the new registry has all {} schema versions, and is read-only until `ottla migrate release --finish`; \
+                "{COPIED} {} schema versions, and is read-only until `ottla migrate release --finish`; \
                  register new schemas in the old registry",
                 watch.known.versions()
             );
@@ -72,7 +74,17 @@ pub fn subjects_of<'a>(topics: impl IntoIterator<Item = &'a String>) -> Vec<Stri
 
 /// Returns whether a moved application could miss a schema, or get the wrong one.
 pub(crate) fn are_pending(report: &Report) -> bool {
-    report.is_problem(SCHEMAS) || report.notes().iter().any(|note| note == PENDING)
+    report.is_problem(SCHEMAS) || are_unread(report)
+}
+
+/// Returns whether this connector has yet to complete its first round.
+pub(crate) fn are_unread(report: &Report) -> bool {
+    report.has_note(SCHEMAS, PENDING)
+}
+
+/// Returns whether the connector that has left these notes had completed a round.
+pub(crate) fn were_copied(notes: &[String]) -> bool {
+    notes.iter().any(|note| note.starts_with(COPIED))
 }
 
 fn configured(config: &Config, side: &str) -> Result<Option<Registry>, SettingError> {

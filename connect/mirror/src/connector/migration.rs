@@ -43,6 +43,7 @@ const URGENT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most topics or groups in one request, well below a controller's limit of records in one change.
 const CHUNK_ITEMS_MAX: usize = 1000;
 const RIGHTS_DELAY: &str = "waiting until the source's rights have arrived; see the mirror's problems";
+const SCHEMAS_DELAY: &str = "waiting until the schemas have been copied; see the mirror's notes and problems";
 
 /// The ends of each existing topic's partitions; `None` unless all of them were read.
 type Ends = BTreeMap<String, Option<Vec<Offset>>>;
@@ -54,6 +55,8 @@ struct Migration<'a> {
     tasks: &'a Tasks,
     follower: Follower<Status>,
     failures: Follower<Failures>,
+    /// Whether the last connector had copied the schemas. Reading them again takes minutes, and must delay no move.
+    had_schemas: bool,
     state: Mutex<State>,
     store: tokio::sync::Mutex<Store>,
 }
@@ -107,8 +110,9 @@ pub(super) async fn run(context: &Context, tasks: &Tasks) -> Result<(), SettingE
     let store = tokio::sync::Mutex::new(Store { writer, stored: status.clone(), unsent: Vec::new() });
     // Any topic may have been confirmed meanwhile. The first reading of the marks clears the others.
     status.topics.values_mut().for_each(TopicStatus::backdate_confirmation);
+    let had_schemas = crate::schemas::were_copied(&status.summary.notes);
     let state = Mutex::new(State { source_seen_ms: status.summary.source_seen_ms, status, ..State::default() });
-    let migration = Migration { context, tasks, follower, failures, state, store };
+    let migration = Migration { context, tasks, follower, failures, had_schemas, state, store };
     let surveying = Box::pin(survey::run(&migration, Clusters::new(context, Duration::MAX)?));
     let counting = Box::pin(census::run(&migration, LazyAdmin::new(context.endpoint(Role::SourceAdmin)?)));
     let cutting_over = Box::pin(topics::run(&migration, Clusters::new(context, URGENT_TIMEOUT)?));
@@ -178,6 +182,14 @@ impl Migration<'_> {
     /// Returns whether the source's denials are in force. No task is published before their first check.
     fn has_rights(&self) -> bool {
         self.tasks.borrow().is_some() && !self.context.report.is_problem(RIGHTS)
+    }
+
+    /// Returns why nothing may move yet. Without their schemas, moved applications could use neither cluster.
+    fn common_delay(&self) -> Option<&'static str> {
+        if !self.has_rights() {
+            return Some(RIGHTS_DELAY);
+        }
+        (!self.had_schemas && crate::schemas::are_unread(&self.context.report)).then_some(SCHEMAS_DELAY)
     }
 
     /// Returns whether a group takes part. Holding the workers' own group would stop the mirror.

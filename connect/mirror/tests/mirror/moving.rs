@@ -244,6 +244,8 @@ async fn a_fence_that_would_let_super_users_pass_needs_a_confirmation() {
     let _mirror = start(&pair).await;
     request(&mut pair, "orders", Hold::Fence).await;
     is_refused(&mut pair, "orders", "a super user could still write").await;
+    // A refused topic goes back to its old producers.
+    until("a write to the source", async || write(&pair.source, 5..6).await.ok()).await;
     request(&mut pair, "orders", Hold::Confirm).await;
     shows(&pair, "the cut-over", |status| status.topics["orders"].stage == Stage::Moved).await;
 }

@@ -17,7 +17,7 @@ use super::census::{may_be_live, read_members};
 use super::commits::Committer;
 use super::fence::{Fencer, Fencing, SPREADING};
 use super::stores::{Stores, delay_incomplete};
-use super::{CHUNK_ITEMS_MAX, Clusters, Migration, POLL_INTERVAL, REFRESH_INTERVAL, RIGHTS_DELAY, borrowed, marking};
+use super::{CHUNK_ITEMS_MAX, Clusters, Migration, POLL_INTERVAL, REFRESH_INTERVAL, borrowed, marking};
 
 /// How long a group without a fence must have no members after its confirmation, so that a mistaken one can show.
 const EMPTY_MIN: Duration = Duration::from_secs(5);
@@ -260,10 +260,11 @@ impl HandOver<'_> {
             let is_live = migration.state.lock().status.groups.get(id).is_some_and(|group| !group.members.is_empty());
             held.idle_since.get_or_insert_with(Instant::now);
             let is_confirmed = migration.is_confirmed(id);
+            let common_delay = migration.common_delay().map(str::to_owned);
             let delay = if !is_waiting && !held.is_requested {
                 None
-            } else if !migration.has_rights() && !is_confirmed {
-                Some(RIGHTS_DELAY.to_owned())
+            } else if common_delay.is_some() && !is_confirmed {
+                common_delay
             } else if is_live && !is_waiting && !is_confirmed {
                 Some(HAS_MEMBERS.to_owned())
             } else {
@@ -273,7 +274,7 @@ impl HandOver<'_> {
                 }
                 match members {
                     Ok(members) if !members.is_empty() => Some(HAS_MEMBERS.to_owned()),
-                    Ok(_) if !migration.has_rights() => Some(RIGHTS_DELAY.to_owned()),
+                    Ok(_) if common_delay.is_some() => common_delay,
                     Ok(_) => {
                         held.empty_since = is_confirmed.then(|| held.empty_since.unwrap_or_else(Instant::now));
                         empty.push(id.clone());

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use self::approach::Approach;
 use super::fence::{Fencer, Fencing, SPREADING};
 use super::survey::{is_copy, mark_of};
-use super::{Clusters, Migration, POLL_INTERVAL, RIGHTS_DELAY, borrowed, ends_of, marking, read_ends};
+use super::{Clusters, Migration, POLL_INTERVAL, borrowed, ends_of, marking, read_ends};
 use crate::rights::settled;
 use crate::seals::seal;
 
@@ -70,7 +70,7 @@ pub(super) async fn run(migration: &Migration<'_>, clusters: Clusters) {
     let mut cut_over = CutOver { migration, clusters, fencer, requests: BTreeMap::new() };
     loop {
         let result = Box::pin(cut_over.round()).await;
-        if result.is_err() || !migration.has_rights() {
+        if result.is_err() || migration.common_delay().is_some() {
             for name in cut_over.asking_for(Hold::Confirm) {
                 migration.change_topic(&name, TopicStatus::backdate_confirmation);
             }
@@ -83,8 +83,8 @@ pub(super) async fn run(migration: &Migration<'_>, clusters: Clusters) {
 impl CutOver<'_> {
     async fn round(&mut self) -> Result<(), ClientError> {
         self.read_requests().await?;
-        if !self.migration.has_rights() {
-            self.requests.keys().for_each(|name| self.delay(name, RIGHTS_DELAY));
+        if let Some(delay) = self.migration.common_delay() {
+            self.requests.keys().for_each(|name| self.delay(name, delay));
             return Ok(());
         }
         let compared = match Box::pin(self.fence()).await {
@@ -298,6 +298,7 @@ impl CutOver<'_> {
     }
 
     /// Stores the refusals, and then sets their marks back. A command that sees the mark can thus read the reason.
+    /// A refused topic will not open, so it first loses a fence that has no seal yet.
     async fn withdraw_refused(&mut self) -> Result<(), ClientError> {
         let mut names = Vec::new();
         for (name, request) in &self.requests {
@@ -309,6 +310,9 @@ impl CutOver<'_> {
         if names.is_empty() {
             return Ok(());
         }
+        let is_unsealed = |one: &Request| one.is_fenced && one.seal == Seal::Missing;
+        let fenced = names.iter().filter(|name| self.requests.get(*name).is_some_and(is_unsealed)).cloned().collect();
+        self.unfence(&fenced).await?;
         self.migration.save().await?;
         let answers = self.clusters.alter_topics(&names, &marking(Some(Hold::Wait))).await?;
         for (name, request) in &mut self.requests {

@@ -124,14 +124,14 @@ impl CutOver<'_> {
         }
     }
 
-    /// Gives topics back to their producers on the source. Their requests stand.
-    async fn unfence(&mut self, names: &BTreeSet<String>) -> Result<(), ClientError> {
+    /// Gives topics back to their producers on the source.
+    pub(super) async fn unfence(&mut self, names: &BTreeSet<String>) -> Result<(), ClientError> {
         if names.is_empty() {
             return Ok(());
         }
         self.fencer.lift(&mut self.clusters.source, names).await?;
         for name in names {
-            tracing::warn!(topic = %name, "removed the fence of a topic whose copy does not advance");
+            tracing::warn!(topic = %name, "removed the fence of a topic that cannot open");
             self.migration.change_topic(name, |topic| topic.is_fenced = false);
             if let Some(request) = self.requests.get_mut(name) {
                 (request.approach, request.is_fenced, request.earlier) = (Approach::Begun, false, None);
