@@ -37,7 +37,7 @@ const PAUSE: Duration = Duration::from_secs(5);
 /// The time after which a fetch begins no further inspection, because the records of other partitions wait.
 const INSPECTING_MAX: Duration = Duration::from_secs(1);
 /// The keys with which a topic's records may come from an object store.
-const TIERING_KEYS: [&str; 2] = ["remote.storage.enable", "redpanda.remote.read"];
+const TIERING_KEYS: [&str; 3] = ["remote.storage.enable", "confluent.tier.enable", "redpanda.remote.read"];
 
 /// The partitions for which a connection's last fetch had no batch, although they have further offsets.
 pub(crate) type Stalls = BTreeMap<PartitionName, Stall>;

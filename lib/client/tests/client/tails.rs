@@ -125,6 +125,7 @@ async fn a_relay_passes_a_tail_only_if_it_has_no_record() {
         ("an earlier fetch shows a record", Log { records: &[0, 4, 8], withheld_from: 5, ..REDPANDA }, 5, None),
         ("not compacted", Log { config: Some(&[("cleanup.policy", "delete")]), ..REDPANDA }, 5, None),
         ("tiered", Log { config: Some(&[COMPACT, ("redpanda.remote.read", "true")]), ..REDPANDA }, 5, None),
+        ("Confluent's tier", Log { config: Some(&[COMPACT, ("confluent.tier.enable", "true")]), ..REDPANDA }, 5, None),
         ("an unknown policy", Log { config: None, ..REDPANDA }, 5, None),
         ("Ottla with a slow disk", Log { version_max: i16::MAX, ..REDPANDA }, 5, None),
     ] {
