@@ -16,7 +16,8 @@ const ORIGIN: [&str; 3] = ["topic", "partition", "offset"];
 /// Returns the record in a line, and notes about the fields that it leaves out. `has_schema` is for the key and the value.
 pub(super) fn record(line: &[u8], has_schema: [bool; 2]) -> Result<(NewRecord, Vec<String>)> {
     let line = str::from_utf8(line).ok().context("it is not UTF-8; save the file as UTF-8")?;
-    let mut fields = object(Value::parse(line.trim_start_matches('\u{feff}'))?)?;
+    let parse = if has_schema.contains(&true) { Value::parse_with_unique_keys } else { Value::parse };
+    let mut fields = object(parse(line.trim_start_matches('\u{feff}'))?)?;
     let [key, value, headers, time] = ["key", "value", "headers", "timestamp"].map(|name| fields.shift_remove(name));
     let [topic, partition, offset] = ORIGIN.map(|name| fields.shift_remove(name).is_some());
     let mut notes = Vec::from_iter(unknown(&fields, "key, value, headers and timestamp"));
@@ -134,6 +135,12 @@ mod tests {
             let (read, _) = record(format!(r#"{{"key": {value}, "value": {value}}}"#).as_bytes(), [false; 2]).unwrap();
             assert_eq!([read.key.unwrap(), read.value.unwrap()], [expected.as_bytes(); 2], "{value}");
         }
+    }
+
+    #[test]
+    fn data_with_a_schema_may_not_repeat_a_name() {
+        let error = record(br#"{"value": {"id": 1, "id": 2}}"#, [false, true]).unwrap_err();
+        assert_eq!(error.to_string(), "id: is given twice; leave one out");
     }
 
     #[test]
