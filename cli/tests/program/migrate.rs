@@ -343,6 +343,13 @@ fn finishing_deletes_only_the_topics_that_nothing_else_uses() {
 
     shell.run(&format!("echo connector-standby:GONE | ottla produce {} -K : --null-marker GONE", workers[2]));
     assert_eq!(finish()["deleted"], json!([workers[0], workers[2], STATUS]));
+
+    // An idle mirror with the same alias has stored runs for a topic outside the migration.
+    shell.run(&format!("ottla topics create {} -p 1 -c retention.ms=-1", own[0]));
+    shell.run("ottla topics create old.x -p 1");
+    let page = json!({"key": "\0\u{5}old.x\0\0\0\0\0", "value": "page", "timestamp": 5});
+    shell.run(&format!("printf %s '{page}' | ottla produce {} --json", own[0]));
+    assert_eq!(finish()["kept"][own[0]], "another mirror needs it for topic old.x");
 }
 
 #[test]

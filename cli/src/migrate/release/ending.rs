@@ -88,7 +88,7 @@ pub(super) async fn finish(
         let opened = Box::pin(registry.open()).await.map_err(anyhow::Error::msg);
         opened.context("cannot open the new registry for writes (--registry names another address)")?;
     }
-    let mut topics = Box::pin(leftovers::delete(admin, &migration.status.summary, &aliases)).await?;
+    let mut topics = Box::pin(leftovers::delete(admin, &migration.status, &aliases)).await?;
     if has_topic {
         admin.delete_topic(&topic).await.with_context(|| format!("cannot delete topic {topic}"))?;
         topics.deleted.push(topic);
