@@ -101,8 +101,12 @@ impl Catalogue {
         };
         let versions = self.versions.iter().filter(|(_, one)| one.schema.rule_set.as_ref().is_some_and(encrypts));
         let scopes = self.configs.keys().filter(|scope| {
-            let sets = ["defaultRuleSet", "overrideRuleSet"].into_iter().filter_map(|key| self.config(scope)?.get(key));
-            sets.filter_map(|set| RuleSet::deserialize(set).ok()).any(|set| encrypts(&set))
+            let mut sets =
+                ["defaultRuleSet", "overrideRuleSet"].into_iter().filter_map(|key| self.config(scope)?.get(key));
+            // A rule set with a kind or a mode that we do not know may still encrypt.
+            sets.any(|set| {
+                RuleSet::deserialize(set).map_or_else(|_| set.to_string().contains("\"ENCRYPT"), |set| encrypts(&set))
+            })
         });
         let configs = scopes.map(|scope| match scope.as_str() {
             "" => "the default configuration".to_owned(),
@@ -238,6 +242,15 @@ mod tests {
             ((words[0].to_owned(), number.abs()), Version { schema: Arc::new(schema), is_deleted: number < 0 })
         });
         Catalogue { versions: versions.collect(), configs: BTreeMap::new() }
+    }
+
+    #[test]
+    fn a_rule_encrypts_even_if_its_mode_is_unknown() {
+        let config = |executor| {
+            json!({"defaultRuleSet": {"domainRules": [{"type": executor, "mode": "LATER"}]}}).as_object().cloned()
+        };
+        let configs = BTreeMap::from([("a".to_owned(), config("ENCRYPT")), ("b".to_owned(), config("CEL"))]);
+        assert_eq!(Catalogue { configs, ..catalogue("") }.encrypting(), ["the configuration of \"a\""]);
     }
 
     #[test]
