@@ -45,6 +45,8 @@ struct Encoder {
     format: Format,
     codec: Codec,
     message: Option<String>,
+    /// People type a key that is a string without JSON's quotes. In Avro's JSON, a number in quotes would be other bytes.
+    may_lack_quotes: bool,
 }
 
 impl SchemaOptions {
@@ -100,7 +102,14 @@ impl Encoder {
         let id = i32::try_from(schema.id).context("the schema's id must fit into four bytes")?;
         let codec = schema.parse().map_err(anyhow::Error::msg)?.into_codec()?;
         let codec = if is_avro_json { codec.for_avro_json() } else { codec };
-        Ok(Encoder { side, id, format: schema.format, codec, message })
+        Ok(Encoder {
+            side,
+            id,
+            format: schema.format,
+            codec,
+            message,
+            may_lack_quotes: side == Side::Key && !is_avro_json,
+        })
     }
 
     fn encode(&self, json: &[u8]) -> Result<Vec<u8>> {
@@ -108,8 +117,7 @@ impl Encoder {
         let schema = (self.format.into(), &self.codec);
         let encode = |text: &str| encode_with_schema(text.trim(), self.side, schema, self.message.as_deref());
         let data = match encode(text) {
-            // People type a key that is a string without JSON's quotes.
-            Err(error) if self.side == Side::Key && !text.trim_start().starts_with(['{', '[', '"']) => {
+            Err(error) if self.may_lack_quotes && !text.trim_start().starts_with(['{', '[', '"']) => {
                 encode(&serde_json::json!(text).to_string()).map_err(|_| error)?
             }
             encoded => encoded?,
