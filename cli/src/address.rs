@@ -77,15 +77,14 @@ impl Address {
 /// # Errors
 /// If the command might reach another cluster than the properties name.
 pub(crate) fn choose(option: &[Address], properties: &Properties, is_overridden: bool) -> Result<Vec<String>> {
-    let listed = properties.get("bootstrap.servers").unwrap_or_default();
-    let named: Vec<Address> = listed.split(',').filter(|one| !one.trim().is_empty()).flat_map(Address::parse).collect();
-    let hosts = |all: &[Address]| Vec::from_iter(all.iter().map(|one| one.host_and_port.clone()));
+    let named = list(properties.get("bootstrap.servers").unwrap_or_default());
     let (given, own) = (hosts(option), hosts(&named));
     ensure!(
         !is_overridden || given.is_empty() || given == own,
         "-X names other brokers than --bootstrap-server\nhint: OTTLA_BOOTSTRAP_SERVER sets that option too"
     );
-    if option.iter().all(|one| one.is_inherited) {
+    let is_typed = option.iter().any(|one| !one.is_inherited);
+    if !is_typed {
         if let Some(key) = ottla_endpoint::unread_address(properties).filter(|_| own.is_empty()) {
             bail!(
                 "bootstrap.servers must list at least one HOST:PORT, because the settings seem to name a cluster in {key:?}; \
@@ -101,7 +100,17 @@ pub(crate) fn choose(option: &[Address], properties: &Properties, is_overridden:
         );
     }
     let has_tls = properties.get("security.protocol").is_some_and(names_tls);
-    if option.is_empty() { &named } else { option }.iter().map(|address| address.with(has_tls)).collect()
+    if is_typed || named.is_empty() { option } else { &named }.iter().map(|address| address.with(has_tls)).collect()
+}
+
+/// Parses addresses that are separated by commas.
+pub(crate) fn list(text: &str) -> Vec<Address> {
+    text.split(',').filter(|one| !one.trim().is_empty()).flat_map(Address::parse).collect()
+}
+
+/// Returns the host and the port of each address.
+pub(crate) fn hosts(all: &[Address]) -> Vec<String> {
+    all.iter().map(|one| one.host_and_port.clone()).collect()
 }
 
 /// Returns whether a security protocol, or the name of a listener, stands for TLS.
@@ -112,6 +121,13 @@ fn names_tls(protocol: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_variable_adds_no_broker_to_those_of_a_file() {
+        let inherited = Vec::from_iter(list("a,b").into_iter().map(|one| Address { is_inherited: true, ..one }));
+        let file = [("bootstrap.servers", "a")].into_iter().collect();
+        assert_eq!(choose(&inherited, &file, false).unwrap(), ["a:9092"]);
+    }
 
     #[test]
     fn an_address_that_promises_tls_is_not_used_without_it() {

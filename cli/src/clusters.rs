@@ -148,7 +148,11 @@ impl Target {
             }
             None => {
                 let file = self.file();
-                (login::load(file.as_deref(), &self.overrides)?, file.map(|file| file.display().to_string()))
+                let properties = login::load(file.as_deref(), &self.overrides)?;
+                if let (Some(path), None) = (&file, &self.command_config) {
+                    habits::kcat::check_default_file(path, &self.addresses(&properties)?)?;
+                }
+                (properties, file.map(|file| file.display().to_string()))
             }
         };
         let sources: Vec<String> = source.into_iter().chain(self.overrides.first().map(|_| "-X".to_owned())).collect();
@@ -166,17 +170,18 @@ impl Target {
         match &self.command_config {
             Some(path) if self.is_kcat && [Path::new("none"), Path::new("-")].contains(&path.as_path()) => None,
             None if self.is_kcat && self.context.is_none() && !self.is_named() && !plugin::is_running() => {
-                habits::kcat::default_file().filter(|_| !choice::is_in_variable())
+                habits::kcat::default_file(self.has_brokers()).filter(|_| !choice::is_in_variable())
             }
             given => given.clone(),
         }
     }
 
     fn names_cluster(&self) -> bool {
-        !self.bootstrap_server.is_empty()
-            || self.file().is_some()
-            || self.is_named()
-            || self.overrides.iter().any(Override::is_address)
+        self.has_brokers() || self.file().is_some() || self.is_named()
+    }
+
+    fn has_brokers(&self) -> bool {
+        !self.bootstrap_server.is_empty() || self.overrides.iter().any(Override::is_address)
     }
 
     fn addresses(&self, properties: &Properties) -> Result<Vec<String>> {

@@ -45,11 +45,21 @@ pub(crate) fn note_verification(properties: &Properties, settings: &Settings) {
 /// If the file cannot be read, or its settings contradict each other or `-X`.
 pub(crate) fn load(file: Option<&Path>, overrides: &[Override]) -> Result<Properties> {
     let Some(path) = file else { return overrides::apply(overrides, &Properties::new()) };
-    let properties = read_once(&CONFIGS, path, || {
-        ottla_http::program::parse(path, &spellings::in_java_syntax(&read_properties(path)?))
-    })?;
+    let properties = as_written(path)?;
     let with = if overrides.is_empty() { "" } else { " with -X" };
     overrides::apply(overrides, &properties).with_context(|| format!("{}{with}", path.display()))
+}
+
+/// Returns the settings of a file under its own keys.
+///
+/// # Errors
+/// If the file cannot be read.
+pub(crate) fn as_written(path: &Path) -> Result<Properties> {
+    read_once(&CONFIGS, path, || {
+        // kcat sends the bytes of a password as they are, so a conversion from Latin-1 would change it.
+        let text = read_properties(path, spellings::is_of_kcat)?;
+        ottla_http::program::parse(path, &spellings::in_java_syntax(&text))
+    })
 }
 
 /// Replaces the PEM stores that are pipes, such as `/dev/stdin`, with their text. Servers accept only regular files.

@@ -169,13 +169,12 @@ pub(crate) fn read_input_at_most(file: &Path, bytes_max: u64) -> Result<String> 
     ottla_local::input::read(file, bytes_max).with_context(|| format!("read {}", file.display()))
 }
 
-/// Like [`read_input`], for Java's properties, which may be Latin-1. JSON in their place may not.
-pub(crate) fn read_properties(file: &Path) -> Result<String> {
+/// Like [`read_input`], for Java's properties, which may be Latin-1. A file in another format may not.
+pub(crate) fn read_properties(file: &Path, is_other_format: fn(&str) -> bool) -> Result<String> {
     let read = || {
         let bytes = ottla_local::input::bytes(file, ottla_text::FILE_BYTES_MAX)?;
-        let is_json = bytes.trim_ascii_start().starts_with(b"{");
-        let text = if is_json { ottla_text::decode(&bytes) } else { ottla_text::decode_properties(&bytes) };
-        text.map(String::from)
+        let text = ottla_text::decode_properties(&bytes)?;
+        if is_other_format(&text) { ottla_text::decode(&bytes) } else { Ok(text) }.map(String::from)
     };
     read().with_context(|| format!("read {}", file.display()))
 }

@@ -35,7 +35,10 @@ impl Definition {
     /// Returns the connector's name, and the body of the request that creates it.
     pub(super) fn read(&self) -> Result<(String, Value)> {
         let mut body = match &self.file {
-            Some(file) => parse(&read_properties(file)?).with_context(|| file.display().to_string())?,
+            Some(file) => {
+                let text = read_properties(file, |text| text.trim_ascii_start().starts_with('{'))?;
+                parse(&text).with_context(|| file.display().to_string())?
+            }
             None => json!({"config": {}}),
         };
         for setting in &self.config {

@@ -1,11 +1,15 @@
 //! The settings that kcat finds without an option, and the `-X` that stand for an option of ours.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Once;
 
+use anyhow::{Result, ensure};
 use ottla_endpoint::spellings::usual_name;
 
 use super::{PROPERTY, command_place, option_length, options_end};
+use crate::print::print_error;
+use crate::{address, login};
 
 /// Rows of a command, a client's key, and the option that takes the same values.
 const OPTIONS: [[&str; 3]; 6] = [
@@ -17,13 +21,37 @@ const OPTIONS: [[&str; 3]; 6] = [
     ["consume", "auto.offset.reset", "--auto-offset-reset"],
 ];
 
-/// Returns the file that kcat reads without `-F`.
-pub(crate) fn default_file() -> Option<PathBuf> {
+/// Returns the file that kcat reads without `-F`. If neither the line nor the file has brokers, there is none, because
+/// its login was not written for a local cluster or a context.
+pub(crate) fn default_file(has_brokers: bool) -> Option<PathBuf> {
     let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    variable("KCAT_CONFIG").or_else(|| variable("KAFKACAT_CONFIG")).or_else(|| {
+    let found = variable("KCAT_CONFIG").or_else(|| variable("KAFKACAT_CONFIG")).or_else(|| {
         let folder = variable("HOME")?.join(".config");
         ["kcat.conf", "kafkacat.conf"].into_iter().map(|name| folder.join(name)).find(|file| file.exists())
-    })
+    });
+    found.filter(|path| has_brokers || !brokers(path).is_ok_and(|named| named.is_empty()))
+}
+
+/// Checks that a command uses only brokers that the [`default_file`] names, if it names any, and tells the user. kcat
+/// itself sends the file's login to any broker in `-b`.
+///
+/// # Errors
+/// If the command would reach another broker.
+pub(crate) fn check_default_file(path: &Path, used: &[String]) -> Result<()> {
+    static NOTE: Once = Once::new();
+    let (named, shown) = (brokers(path)?, path.display());
+    if named.is_empty() {
+        return Ok(());
+    }
+    ensure!(
+        used.iter().all(|host| named.contains(host)),
+        "{shown} is for the brokers {}, but this line names {}; add `-F none` to leave its settings out, or `-F {shown}` \
+         to use them",
+        named.join(","),
+        used.join(",")
+    );
+    NOTE.call_once(|| print_error(&format!("using {shown} ({})", used.join(","))));
+    Ok(())
 }
 
 /// Rewrites each `-X` that has an option of its own.
@@ -48,4 +76,10 @@ pub(super) fn rename_properties(words: &mut Vec<OsString>) {
         }
         place += 1;
     }
+}
+
+fn brokers(path: &Path) -> Result<Vec<String>> {
+    let properties = login::as_written(path)?;
+    let lists = properties.iter().filter(|(key, _)| usual_name(key) == "bootstrap.servers");
+    Ok(lists.flat_map(|(_, text)| address::hosts(&address::list(text))).collect())
 }

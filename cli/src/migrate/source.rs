@@ -11,7 +11,7 @@ use ottla_mirror::schemas::Registry;
 use ottla_mirroring::{Config, Settings};
 
 use crate::clusters::Target;
-use crate::{login, services};
+use crate::{address, login, services};
 
 /// The old cluster.
 #[derive(Debug)]
@@ -51,6 +51,10 @@ pub(super) struct RegistryAccess {
 pub(super) async fn connect(file: &Path) -> Result<Source> {
     let mut loaded = login::load(Some(file), &[])?;
     login::read_pipes(&mut loaded)?;
+    if loaded.get("bootstrap.servers").is_some_and(|listed| !address::list(listed).is_empty()) {
+        let addresses = address::choose(&[], &loaded, false).with_context(|| file.display().to_string())?;
+        loaded.set("bootstrap.servers", addresses.join(","));
+    }
     let properties: Config = loaded.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
     if ottla_mirroring::client::uses_iam(&properties) {
         // Only the mirror's reader honors this key.

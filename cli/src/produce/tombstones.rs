@@ -32,6 +32,7 @@ pub(super) struct Holders {
     known: Offsets,
     has_explained_wait: bool,
     has_explained_move: bool,
+    has_explained_absence: bool,
 }
 
 /// Two independent hashes, so that no two keys of a topic have the same.
@@ -50,6 +51,7 @@ impl Holders {
             known: Offsets::new(),
             has_explained_wait: false,
             has_explained_move: false,
+            has_explained_absence: false,
         }
     }
 
@@ -106,6 +108,9 @@ impl Holders {
                 print_error(&format!(
                     "note: a tombstone follows its key to partition {other}, which this command's partitioner would not choose"
                 ));
+            }
+            if holders.is_empty() && !std::mem::replace(&mut self.has_explained_absence, true) {
+                print_error("note: a tombstone deletes nothing, because no partition has a key with the same bytes");
             }
             directed.extend(holders.iter().map(|holder| NewRecord { partition: Some(*holder), ..record.clone() }));
             directed.extend(holders.is_empty().then_some(record));

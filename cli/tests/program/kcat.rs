@@ -104,6 +104,7 @@ fn a_file_of_kcat_works_wherever_settings_are_read() {
     let file = shell.folder.path().join("file");
     let plan = new.run(&format!("ottla migrate plan --from {} --without-rights --no-users", file.display()));
     assert!(plan.contains(&shell.bootstrap) && plan.contains("SCRAM-SHA-512"), "{plan}");
+    assert!(plan.contains(r#"ScramLoginModule required username="USER""#), "{plan}");
 }
 
 #[test]
@@ -124,6 +125,23 @@ fn a_file_that_names_a_cluster_reaches_no_other() {
         }
         shell.run("ottla topics --command-config file -b $OTTLA_BOOTSTRAP_SERVER");
     }
+}
+
+#[test]
+fn the_default_file_of_kcat_goes_only_to_its_own_brokers() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    let with = |file: &str, line: &str| format!(r#"{BARE}; printf "{file}\n" > file; KCAT_CONFIG=file ottla {line}"#);
+    for brokers in ["-b $B", "-X metadata.broker.list=$B"] {
+        shell.fails(&with("metadata.broker.list=127.0.0.1:1", &format!("-L {brokers}")), "file is for the brokers");
+        shell.run(&with("metadata.broker.list=127.0.0.1:1", &format!("-L {brokers} -F file")));
+        shell.run(&with("metadata.broker.list=127.0.0.1:1,$B", &format!("-L {brokers}")));
+    }
+    assert!(shell.run(&with("metadata.broker.list=$B", "-L 2>&1")).contains("using file"));
+    let login = r"sasl.mechanisms=PLAIN\nsasl.username=a\nsasl.password=b";
+    shell.run(&format!("{BARE}; ottla contexts create own -b $B; ottla contexts use own"));
+    assert!(shell.run(&with(login, "-L 2>&1")).contains("using context own"));
+    shell.fails(&with(&format!(r"{login}\xe9"), "-L -b $B"), "line 3 is not valid UTF-8");
+    shell.fails(&with("bootstrap.servers=SSL://$B", "migrate plan --from file -b $B"), "is marked as SSL");
 }
 
 #[test]
@@ -151,6 +169,7 @@ fn a_tombstone_goes_to_every_partition_that_holds_its_key() {
     assert_eq!(tombstones(&shell, "t"), "a@1 a@2 b@3 b@6 c@0");
     shell.run("ottla produce t -k a --null-value -p 0; ottla produce t -k b --null-value --partitioner librdkafka");
     assert_eq!(tombstones(&shell, "t"), "a@0 a@1 a@2 b@3 b@4 b@6 c@0");
+    assert!(shell.run("ottla produce t -k typo --null-value 2>&1").contains("deletes nothing"));
     shell.run("ottla produce log -k a -p 1 --value old; ottla produce log -k a --null-value");
     assert_eq!(tombstones(&shell, "log"), "a@5");
 }

@@ -60,20 +60,28 @@ pub fn concerns_connection(key: &str, value: &str) -> bool {
     is_checked || key.starts_with("sasl.") || needs_translation(key) || Endpoint::honors(key, value)
 }
 
+/// Returns the keys that Java's clients do not have.
+pub fn foreign_keys() -> impl Iterator<Item = &'static str> {
+    SYNONYMS.into_iter().map(|(other, _)| other).chain(translated_keys())
+}
+
+/// Returns whether a file is kcat's, because it has one of the [`foreign_keys`].
+pub fn is_of_kcat(text: &str) -> bool {
+    text.lines().map(key_of).any(is_foreign)
+}
+
 /// Returns the text of a file in the syntax of Java's properties.
 ///
-/// A file with one of librdkafka's own keys is kcat's. There, a line is trimmed, and a backslash stands for itself unless
-/// `:` or `=` follows. Java's rules stay for the keys that need its escapes and continued lines.
+/// In a file of kcat, a line is trimmed, and a backslash stands for itself unless `:` or `=` follows. Java's rules stay
+/// for the keys that need its escapes and continued lines.
 pub fn in_java_syntax(text: &str) -> String {
-    let key_of = |line: &'_ str| line.split_once('=').map(|(key, _)| key.trim().to_owned()).unwrap_or_default();
-    let is_foreign = |key: &str| usual_name(key) != key || needs_translation(key);
-    if !text.lines().any(|line| is_foreign(&key_of(line))) {
+    if !is_of_kcat(text) {
         return text.to_owned();
     }
     let converted = text.lines().map(|line| {
         let key = key_of(line);
-        if (is_foreign(&key) || key.starts_with("ssl.key") && key.ends_with(".password")) && !key.ends_with(".pem") {
-            return line.trim().replace("\\:", ":").replace("\\=", "=").replace('\\', "\\\\") + "\n";
+        if (is_foreign(key) || key.starts_with("ssl.key") && key.ends_with(".password")) && !key.ends_with(".pem") {
+            return line.trim_ascii().replace("\\:", ":").replace("\\=", "=").replace('\\', "\\\\") + "\n";
         }
         format!("{line}\n")
     });
@@ -104,9 +112,9 @@ pub fn translate(file: &Properties, given: &Properties) -> Result<Properties> {
         all.set(IDENTIFICATION, "");
     }
     let is_encrypted = take_flag(&mut all, TLS)?;
-    let is_foreign = file.iter().any(|(key, _)| needs_translation(key));
+    let is_translated = file.iter().any(|(key, _)| needs_translation(key));
     let has = |layer: &Properties, start: &str| layer.iter().any(|(key, _)| key.starts_with(start));
-    let implies = |start: &str| has(&given, start) || (is_foreign && has(&file, start));
+    let implies = |start: &str| has(&given, start) || (is_translated && has(&file, start));
     match all.get(PROTOCOL).map(|protocol| protocol.trim().to_ascii_uppercase()) {
         Some(set) if is_encrypted.unwrap_or_else(|| has(&given, "ssl.")) && !set.ends_with("SSL") => {
             bail!("{PROTOCOL} is {set}, so the setting for TLS has no effect")
@@ -125,10 +133,23 @@ pub fn translate(file: &Properties, given: &Properties) -> Result<Properties> {
     Ok(all)
 }
 
-/// Returns whether a key has no exact equivalent in Java.
+fn key_of(line: &str) -> &str {
+    line.split_once('=').map_or("", |(key, _)| key.trim())
+}
+
+fn is_foreign(key: &str) -> bool {
+    foreign_keys().any(|foreign| foreign == key)
+}
+
+/// Returns the keys that have no exact equivalent in Java.
+fn translated_keys() -> impl Iterator<Item = &'static str> {
+    [USER, PASSWORD, TLS, VERIFICATION, OAUTH_METHOD, OAUTH_EXTENSIONS]
+        .into_iter()
+        .chain(PEM.map(|[theirs, ..]| theirs))
+}
+
 fn needs_translation(key: &str) -> bool {
-    [USER, PASSWORD, TLS, VERIFICATION, OAUTH_METHOD, OAUTH_EXTENSIONS].contains(&key)
-        || PEM.iter().any(|[theirs, ..]| *theirs == key)
+    translated_keys().any(|translated| translated == key)
 }
 
 fn with_usual_names(layer: &Properties) -> Result<Properties> {
@@ -262,6 +283,12 @@ mod tests {
         let user = "sasl.mechanisms=PLAIN|sasl.username=ada";
         for (file, line, key, expected) in [
             (user, "sasl.password=p", JAAS, Some(r#"password="p" username="ada";"#)),
+            (
+                "sasl.mechanisms=PLAIN|sasl.password=p\u{a0} ",
+                "sasl.username=u",
+                JAAS,
+                Some("p\u{a0}\" username=\"u\";"),
+            ),
             (user, "sasl.jaas.config=other", JAAS, Some("other")),
             ("metadata.broker.list=a", "bootstrap.servers=b", BROKERS, Some("b")),
             ("ssl.truststore.location=a", "ssl.ca.pem=b", "ssl.truststore.location", None),
