@@ -44,20 +44,23 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
         (ottla_advice::count(count, "message"), Source::new(call, topic), Source::new(call, to));
     let title = format!("Send {messages} to {to}");
     // A producer would create a missing topic, if the brokers allow that.
-    if let Err(problem) = target.reader().describe().await {
-        if problem.status != StatusCode::NOT_FOUND && problem.status != StatusCode::UNPROCESSABLE_ENTITY {
-            return Err(problem);
+    let partition_count = match target.reader().describe().await {
+        Ok((_, count)) => count,
+        Err(problem)
+            if problem.status == StatusCode::NOT_FOUND || problem.status == StatusCode::UNPROCESSABLE_ENTITY =>
+        {
+            let reason = format!("There is no topic {to} that you may see.");
+            let preview = Preview::new(call, title).refused(reason, "Choose another.");
+            return action.is_cleared(&preview).map(|_| preview.reply(()));
         }
-        let preview =
-            Preview::new(call, title).refused(format!("There is no topic {to} that you may see."), "Choose another.");
-        return action.is_cleared(&preview).map(|_| preview.reply(()));
-    }
+        Err(problem) => return Err(problem),
+    };
     let mut preview = send::preview(call, title, to, call.visitor.topic_operations(to).await?).await?;
     if !target.masks.covers(&source.masks) {
         let reason = format!("Topic {topic} has masks that {to} lacks, so the copies would reveal what they hide.");
         preview = preview.refused(reason, "Choose a topic with the same masks.");
     }
-    let records = slots::glance(call, Box::pin(read(&source, &stretches))).await?;
+    let records = slots::glance(call, Box::pin(read(&source, &stretches, topic == to))).await?;
     let (shell, tombstones) =
         (copy_command(topic, &stretches, to), records.iter().filter(|one| one.value.is_none()).count());
     let kept = format!(
@@ -71,6 +74,10 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     if 0 < tombstones {
         let text = format!("{tombstones} of them have no value. In a compacted topic, that deletes their keys.");
         preview = preview.consequence(Severity::Look, text);
+    }
+    if 1 < partition_count && Box::pin(may_miss_keys(call, to, &records)).await? {
+        let reason = format!("The console does not know which partitions of {to} hold the keys of the tombstones.");
+        preview = preview.refused(reason, "Run the command instead, which finds the keys.");
     }
     if topic == to {
         preview = preview.consequence(Severity::Look, "This is their own topic, so its readers get them twice.");
@@ -95,7 +102,8 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     Ok(preview.done(what, ()))
 }
 
-async fn read(source: &Source, stretches: &[Stretch]) -> Result<Vec<NewRecord>, Problem> {
+/// Returns the copies. Within one topic they keep their partitions, because its producers may not hash keys as Java does.
+async fn read(source: &Source, stretches: &[Stretch], keeps_partitions: bool) -> Result<Vec<NewRecord>, Problem> {
     let (mut reader, topic) = (source.reader(), source.topic.clone());
     let job = Job::new(Filter::all(), move |found| Ok((found.record.bytes, copy_of(&topic, found))));
     let (mut records, mut bytes) = (Vec::new(), 0);
@@ -104,7 +112,7 @@ async fn read(source: &Source, stretches: &[Stretch]) -> Result<Vec<NewRecord>, 
         while !merge.is_over() {
             for (size, record) in reader.next_hits(&mut merge, &job).await? {
                 bytes += size;
-                records.push(record);
+                records.push(NewRecord { partition: keeps_partitions.then_some(*partition), ..record });
             }
             if BYTES_MAX < bytes {
                 let (answer, remedy) = ("Together they are larger than 16 MiB.", "Select fewer messages.");
@@ -113,6 +121,15 @@ async fn read(source: &Source, stretches: &[Stretch]) -> Result<Vec<NewRecord>, 
         }
     }
     Ok(records)
+}
+
+/// Returns whether a tombstone would be placed by its hash in a compacted topic. An unknown policy counts as compaction.
+async fn may_miss_keys(call: &Call, to: &str, records: &[NewRecord]) -> Result<bool, Problem> {
+    if !records.iter().any(|one| one.key.is_some() && one.value.is_none() && one.partition.is_none()) {
+        return Ok(false);
+    }
+    let policy = call.visitor.admin().await?.topic_values(&[to], "cleanup.policy").await.unwrap_or_default();
+    Ok(policy.get(to).is_none_or(|policy| policy.contains("compact")))
 }
 
 /// Returns why the readers of another topic may decode the records with other schemas. An id keeps its bytes, but the
@@ -167,7 +184,44 @@ fn copy_command(topic: &str, stretches: &[Stretch], to: &str) -> String {
     };
     let produce = command(["ottla", "produce", to, "--json", "--timestamp", "now"]);
     match stretches {
+        _ if topic == to => {
+            let lines = stretches.iter().map(|one| format!("{} |\n  {produce} --partition {}", consume(one), one.0));
+            Vec::from_iter(lines).join("\n")
+        }
         [only] => format!("{} |\n  {produce}", consume(only)),
         _ => format!("{{\n  {}\n}} | {produce}", Vec::from_iter(stretches.iter().map(consume)).join("\n  ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_console_cluster::{Cluster, ClusterSettings, Connection};
+    use ottla_harness::ottla_broker::OttlaBroker;
+    use serde_json::json;
+
+    use super::*;
+    use crate::topics::tests::post;
+
+    #[tokio::test]
+    async fn a_tombstone_keeps_its_partition_or_is_not_copied_to_a_compacted_topic() {
+        let folder = tempfile::tempdir().unwrap();
+        let settings = ["num.partitions=7", "log.cleanup.policy=compact"].map(str::to_owned);
+        let broker = OttlaBroker::start_configured(folder.path(), &settings).unwrap();
+        let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
+        let cluster = Cluster::start(ClusterSettings::default(), connection);
+        let call = post(&cluster, "messages/copy", &json!({}));
+        // Java's partitioner would choose partition 5.
+        let tombstone = [NewRecord { key: Some("a".into()), partition: Some(4), ..Default::default() }];
+        for topic in ["t", "other"] {
+            Box::pin(send::produce(&call, topic, &tombstone)).await.unwrap();
+        }
+        let stretches = stretches(["4:0"].into_iter()).unwrap();
+        for (to, partition) in [("t", Some(4)), ("other", None)] {
+            let copies = Box::pin(read(&Source::new(&call, "t"), &stretches, to == "t")).await.unwrap();
+            assert_eq!(copies[0].partition, partition);
+            assert_eq!(Box::pin(may_miss_keys(&call, to, &copies)).await.unwrap(), partition.is_none());
+        }
+        assert!(copy_command("t", &stretches, "t").ends_with("--timestamp now --partition 4"));
+        cluster.close();
     }
 }
