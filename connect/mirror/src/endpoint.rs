@@ -66,6 +66,17 @@ mod tests {
     }
 
     #[test]
+    fn no_key_of_another_client_is_ignored() {
+        for key in ottla_endpoint::spellings::foreign_keys() {
+            assert_eq!(ottla_mirroring::worker::unsupported(key, "x"), Some(client::OTHER_CLIENT), "{key}");
+            for prefix in ["source.cluster.", "target.admin.", "producer.override."] {
+                let error = ottla_mirroring::unsupported(&[(format!("{prefix}{key}"), "x".to_owned())].into());
+                assert!(error.is_some_and(|error| error.to_string().ends_with(client::OTHER_CLIENT)), "{prefix}{key}");
+            }
+        }
+    }
+
+    #[test]
     fn the_choice_of_a_runtime_knows_the_versions_of_tls() {
         for key in ["ssl.protocol", "ssl.enabled.protocols"] {
             for value in ["TLS", "TLSv1.1", "TLSv1.2", "TLSv1.3", "TLSv1.3, TLSv1.2"] {

@@ -12,6 +12,8 @@ use crate::settings::{Config, SettingError, list};
 pub const UNKNOWN: &str = "the mirror does not know this setting";
 /// The reason for a key that only Java honors.
 pub const JAVA_ONLY: &str = "the native mirror does not have this setting";
+/// The reason for a key of another client library. Java would ignore it, and connect elsewhere or with less security.
+pub const OTHER_CLIENT: &str = "is a key of librdkafka or rpk, but a mirror takes only the keys of Java's clients";
 /// The reason for a handler class that only Java can run.
 pub const FOREIGN_HANDLER: &str = "the native mirror has only the handlers of Kafka, Strimzi and Amazon MSK";
 
@@ -139,6 +141,33 @@ const OF_JAVA: &[&str] = &[
     "value.serializer",
 ];
 
+/// The keys of librdkafka and rpk that the command line reads. A mirror refuses them, because it must mean the same on
+/// both runtimes, and because the checks of its files and secrets know only Java's keys.
+const OF_OTHER_CLIENTS: [&str; 22] = [
+    "brokers",
+    "enable.ssl.certificate.verification",
+    "metadata.broker.list",
+    "sasl.mechanisms",
+    "sasl.oauthbearer.client.id",
+    "sasl.oauthbearer.client.secret",
+    "sasl.oauthbearer.extensions",
+    "sasl.oauthbearer.method",
+    "sasl.password",
+    "sasl.username",
+    "ssl.ca.location",
+    "ssl.ca.pem",
+    "ssl.certificate.location",
+    "ssl.certificate.pem",
+    "ssl.key.location",
+    "ssl.key.pem",
+    "tls.ca",
+    "tls.cert",
+    "tls.enabled",
+    "tls.key",
+    "topic.auto.offset.reset",
+    "topic.partitioner",
+];
+
 /// One of the clients that a connector has in Java.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
@@ -239,8 +268,11 @@ pub fn unsupported(key: &str, value: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns the reason for a key that the native mirror does not have: [`JAVA_ONLY`] or [`UNKNOWN`].
+/// Returns the reason for a key that the native mirror does not have: [`OTHER_CLIENT`], [`JAVA_ONLY`] or [`UNKNOWN`].
 pub(crate) fn foreign_reason(key: &str) -> &'static str {
+    if OF_OTHER_CLIENTS.contains(&key) {
+        return OTHER_CLIENT;
+    }
     if OF_JAVA.iter().any(|prefix| key.starts_with(prefix)) { JAVA_ONLY } else { UNKNOWN }
 }
 

@@ -20,7 +20,7 @@ use crate::missed::Missed;
 use crate::policy::Policy;
 pub use definitions::{DEFINITIONS, Definition};
 pub use migration::{FENCE, KAFKA_USERS, MIGRATION, PUBLISHED, is_migration};
-pub use support::{is_unknown, unsupported};
+pub use support::{is_of_other_client, is_unknown, unsupported};
 
 /// The configuration of a worker, a connector, a task or a client.
 pub type Config = BTreeMap<String, String>;

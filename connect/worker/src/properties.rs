@@ -10,7 +10,7 @@ use ottla_coordination::Config;
 use ottla_coordination::settings::WorkerSettings;
 use ottla_http::program;
 use ottla_mirror::{Endpoint, read_endpoint};
-use ottla_mirroring::client::{self, FOREIGN_HANDLER, JAVA_ONLY, Role, UNKNOWN};
+use ottla_mirroring::client::{self, FOREIGN_HANDLER, JAVA_ONLY, OTHER_CLIENT, Role, UNKNOWN};
 use ottla_mirroring::settings::{conceal, list};
 use ottla_mirroring::worker::unsupported;
 
@@ -41,6 +41,7 @@ impl WorkerProperties {
                 Some(why @ (UNKNOWN | JAVA_ONLY | FOREIGN_HANDLER)) => {
                     tracing::warn!("{key}: {why}, so it has no effect");
                 }
+                Some(OTHER_CLIENT) => bail!("{key}: {OTHER_CLIENT}"),
                 Some(why) => bail!("{key}: {why}; remove the setting, or run Apache's worker"),
                 None => {}
             }

@@ -64,6 +64,11 @@ pub fn is_unknown(key: &str, value: &str) -> bool {
     judge(key, value.trim()).is_some_and(|why| why == client::UNKNOWN)
 }
 
+/// Returns whether a connector's setting is one of librdkafka or rpk.
+pub fn is_of_other_client(key: &str, value: &str) -> bool {
+    judge(key, value.trim()).is_some_and(|why| why == client::OTHER_CLIENT)
+}
+
 pub(super) fn all_unsupported(config: &Config) -> impl Iterator<Item = SettingError> {
     let single = config.iter().filter_map(|(key, value)| Some(SettingError::new(key, judge(key, value.trim())?)));
     let worker = Config::new();
@@ -103,7 +108,8 @@ fn judge(key: &str, value: &str) -> Option<String> {
 fn judge_client(key: &str, value: &str) -> Option<&'static str> {
     if let Some(key) = key.strip_prefix("source.cluster.").or_else(|| key.strip_prefix("target.cluster.")) {
         // MirrorMaker reads only connection settings under these prefixes. Strimzi also puts the worker's there.
-        return client::is_connection_key(key).then(|| client::unsupported(key, value)).flatten();
+        return client::unsupported(key, value)
+            .filter(|why| client::is_connection_key(key) || *why == client::OTHER_CLIENT);
     }
     match CLIENT_PREFIXES.iter().find_map(|prefix| key.strip_prefix(prefix)) {
         Some(key) => client::unsupported(key, value),

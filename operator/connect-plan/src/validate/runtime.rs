@@ -4,8 +4,8 @@
 use ottla_crds::raw::WorkerResource;
 use ottla_crds::shared::Workers;
 use ottla_crds::{CommonStatus, Part, Status};
-use ottla_mirroring::client::UNKNOWN;
-use ottla_mirroring::settings::{MIGRATION, REVOKE_ACLS, is_unknown};
+use ottla_mirroring::client::{OTHER_CLIENT, UNKNOWN};
+use ottla_mirroring::settings::{MIGRATION, REVOKE_ACLS, is_of_other_client, is_unknown};
 use ottla_mirroring::{FAILBACK, IDENTICAL_OFFSETS, worker};
 use ottla_model::finding::{Findings, Reason};
 
@@ -34,6 +34,12 @@ pub(super) fn decide(
     needs: &Needs,
     findings: &mut Findings,
 ) -> (Runtime, String) {
+    // The code in a user's own image may read any key.
+    if let Some(key) = key_of_other_client(role).filter(|_| resource.kind.is_mirror() && !needs.has_image) {
+        let message =
+            format!("the setting {key} {OTHER_CLIENT}; use the fields bootstrapServers, tls and authentication");
+        findings.refuse_as(WORKERS, Reason::NotSupported, message);
+    }
     let obstacle = match resource.kind.is_mirror() {
         true => obstacle(resource, role, needs),
         false => Some("connectors are Java plugins".to_owned()),
@@ -100,6 +106,13 @@ pub(super) fn remove_unknown(role: &mut Role, findings: &mut Findings) {
     }
 }
 
+/// Returns a setting of librdkafka or rpk, which neither runtime reads.
+fn key_of_other_client(role: &Role) -> Option<&String> {
+    let mut of_connectors = role.connectors.iter().flat_map(|connector| &connector.config);
+    let of_workers = || role.config.iter().find(|(key, value)| worker::unsupported(key, value) == Some(OTHER_CLIENT));
+    of_connectors.find(|(key, value)| is_of_other_client(key, value)).or_else(of_workers).map(|(key, _)| key)
+}
+
 /// Returns whether the status names the native runtime. Strimzi's definitions prune `status.runtime`, but not the condition.
 fn runs_natively(resource: &WorkerResource) -> bool {
     let status = CommonStatus::decode(&resource.status);
@@ -124,14 +137,14 @@ fn obstacle(resource: &WorkerResource, role: &Role, needs: &Needs) -> Option<Str
     let of_connectors = || {
         role.connectors.iter().find_map(|connector| {
             let mut known = connector.config.clone();
-            known.retain(|key, value| !is_unknown(key, value));
+            known.retain(|key, value| !is_unknown(key, value) && !is_of_other_client(key, value));
             let error = ottla_mirroring::unsupported(&known)?;
             Some(format!("the native mirror does not support a setting of the connector {} ({error})", connector.name))
         })
     };
     let of_workers = || {
         role.config.iter().find_map(|(key, value)| {
-            let why = worker::unsupported(key, value).filter(|why| *why != UNKNOWN)?;
+            let why = worker::unsupported(key, value).filter(|why| ![UNKNOWN, OTHER_CLIENT].contains(why))?;
             Some(format!("the native mirror does not support a setting of the workers ({key}: {why})"))
         })
     };

@@ -86,6 +86,19 @@ fn a_misspelled_key_is_named_and_changes_no_runtime() {
 }
 
 #[test]
+fn a_key_of_librdkafka_is_refused_on_both_runtimes() {
+    for fragment in [
+        with_setting("source.cluster.metadata.broker.list: elsewhere"),
+        with_setting("source.consumer.sasl.oauthbearer.method: oidc, transforms: rename"),
+        "spec: {mirrors: [{source: {config: {sasl.username: ada}}}]}".to_owned(),
+        "spec: {target: {config: {tls.enabled: true}}}".to_owned(),
+    ] {
+        let (workers, findings) = support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment));
+        assert!(workers.is_none() && lines(&findings).contains("is a key of librdkafka"), "{fragment}");
+    }
+}
+
+#[test]
 fn a_running_native_mirror_moves_to_java_only_on_request() {
     let fragment = running(&with_setting("transforms: rename"), "Native");
     let (workers, findings) = support::workers(&minimal(Kind::KafkaMirrorMaker2, &fragment));
