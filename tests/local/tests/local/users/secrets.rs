@@ -152,7 +152,8 @@ async fn administer(marks: &mut Marks, address: &[String]) -> String {
         (admin.cluster().await.unwrap().brokers[0], "listener.name.at9092-9092.plain.sasl.jaas.config");
     let changes = [
         (jaas, format!("{MODULE} user_a=\"{}", marks.at("dynamic-malformed"))),
-        (jaas, format!("{MODULE} user_a=\"{}\";", marks.at("dynamic"))),
+        // Without its own user, the broker would close this connection within a second.
+        (jaas, format!("{MODULE} user_a=\"{}\" user_admin=\"{}\";", marks.at("dynamic"), marks.at("inline-plain"))),
         ("ssl.key.password", marks.at("dynamic-without-listener")),
         ("listener.name.at9092-9092.ssl.keystore.key", marks.at("dynamic-key")),
         ("delegation.token.secret.key", marks.at("dynamic-read-only")),
