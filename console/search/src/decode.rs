@@ -77,7 +77,7 @@ pub struct Part<'b> {
     pub format: Format,
     /// The schema that it names.
     pub schema: Option<Lookup>,
-    /// Whether a prefix or a header says that it has a schema, even if the id cannot be read.
+    /// True if a prefix or a header announces a schema, even with an unreadable id.
     pub is_framed: bool,
     /// Its Avro type or Protobuf message.
     pub type_name: Option<String>,

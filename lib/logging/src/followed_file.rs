@@ -13,7 +13,7 @@ const INTERVAL: Duration = Duration::from_secs(2);
 pub struct FollowedFile {
     path: PathBuf,
     seen: Option<String>,
-    /// Whether the file was no text at the last read, which is logged once.
+    /// True if the last read could not decode the file. This keeps the error from being logged again.
     is_invalid: bool,
 }
 

@@ -55,7 +55,7 @@ struct Migration<'a> {
     tasks: &'a Tasks,
     follower: Follower<Status>,
     failures: Follower<Failures>,
-    /// Whether the last connector had copied the schemas. Reading them again takes minutes, and must delay no move.
+    /// True if the schemas were copied before a restart. Moves then need not wait minutes for another reading.
     had_schemas: bool,
     state: Mutex<State>,
     store: tokio::sync::Mutex<Store>,

@@ -21,8 +21,9 @@ const THOROUGH_INTERVAL: Duration = Duration::from_secs(300);
 /// The source's registry as far as it has been read.
 pub(super) struct Watch {
     pub(super) known: Catalogue,
-    /// Whether a round has read all schemas, and whether one has also read all configurations.
+    /// True once a round has read all schemas.
     has_schemas: bool,
+    /// True once a round has also read all configurations.
     pub(super) is_complete: bool,
     /// The subjects that the current pass has yet to read.
     pass: Vec<String>,

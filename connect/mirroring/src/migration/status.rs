@@ -36,7 +36,7 @@ pub struct Summary {
     pub at_ms: i64,
     /// When the source last answered.
     pub source_seen_ms: i64,
-    /// Whether the rights have arrived, every selected topic and group is held or has moved, and no copy has failed.
+    /// True if the rights are copied, every selected topic and group is held or has moved, and no copy has failed.
     pub is_ready: bool,
     /// The value of `ottla.migration.fence`.
     pub may_fence: bool,

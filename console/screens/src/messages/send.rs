@@ -60,7 +60,7 @@ pub(super) struct Checked {
 struct Naming {
     prefix: Vec<u8>,
     header: Option<Header>,
-    /// Whether the header has Protobuf's message indexes, which the data then lacks.
+    /// True if Protobuf's message indexes are in the header instead of in front of the data.
     has_indexes_in_header: bool,
     type_name: Option<String>,
 }

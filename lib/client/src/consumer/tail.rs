@@ -69,7 +69,7 @@ enum Sight {
     Doubt,
 }
 
-/// Returns an empty batch that stands for the last `offsets` of a partition, if compaction has provably left no record
+/// Returns an empty batch that stands for the last `offsets` of a partition, if compaction seems to have left no record
 /// there. Call it after a fetch of these offsets has returned no batch; their end is the last stable offset.
 pub async fn find_empty_tail(
     connection: &mut Connection,

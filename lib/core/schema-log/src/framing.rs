@@ -33,7 +33,7 @@ pub enum SchemaId {
 pub struct Framing<'b> {
     /// The schema.
     pub id: SchemaId,
-    /// Whether the id is in one of Apicurio's headers, which Confluent's deserializers do not read.
+    /// True if the id comes from an Apicurio header. Confluent's deserializers ignore those headers.
     pub is_apicurio: bool,
     /// The header with the id; `None` if the id precedes the data.
     pub header: Option<Header<'b>>,

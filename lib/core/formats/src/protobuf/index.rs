@@ -28,7 +28,7 @@ struct Node<'f> {
     definition: Definition<'f>,
     /// Whether the schema's own file defines it.
     is_own: bool,
-    /// Whether the file that defines it is proto3.
+    /// True if this name is defined in a proto3 file.
     is_proto3: bool,
 }
 

@@ -49,7 +49,7 @@ fn read(descriptor: MessageDescriptor, bytes: &[u8]) -> Fit<DynamicMessage> {
 
 struct Printer<'p> {
     meter: Meter,
-    /// Whether the name of a field must be shown, even if the standard form of its type leaves it out.
+    /// Selects the field names that must appear. A well-known type with such a field is shown unconverted.
     is_needed: &'p dyn Fn(&str) -> bool,
 }
 
