@@ -1,11 +1,12 @@
-//! Durations as people type them: `90s`, `1h30m`, `7 days`, `1.5 H` or `PT2H`. A day has 24 hours.
-//!
-//! The console's page converts durations while they are typed, so `console/web/src/screens/topics/duration.ts` reads the same
-//! forms. Both are tested with `tests/durations.txt`.
+//! Durations as people type them: `90s`, `1h30m`, `7 days`, `1.5 days` or `PT2H`. A day has 24 hours.
 
 use std::time::Duration;
 
 use jiff::{Span, SpanRelativeTo};
+
+use crate::number;
+
+const DAY_MILLIS: u64 = 86_400_000;
 
 /// Reads a duration. Returns `None` for a number without a unit, a negative duration, months and years.
 pub fn parse(text: &str) -> Option<Duration> {
@@ -13,7 +14,16 @@ pub fn parse(text: &str) -> Option<Duration> {
     if text.split(',').skip(1).any(|after| after.bytes().take_while(u8::is_ascii_digit).count() == 3) {
         return None;
     }
-    let span: Span = normalized(text)?.parse().ok()?;
+    let text = normalized(text)?;
+    // The console prints an estimate as "about 4 h".
+    let text = text.strip_prefix("about ").unwrap_or(&text);
+    // Only hours and smaller units may have a fraction in a span.
+    for (names, days) in [(["days", "day", "d"], 1), (["weeks", "week", "w"], 7)] {
+        if let Some(millis) = names.iter().find_map(|name| number::times(text.strip_suffix(name)?, days * DAY_MILLIS)) {
+            return Some(Duration::from_millis(millis));
+        }
+    }
+    let span: Span = text.parse().ok()?;
     span.to_duration(SpanRelativeTo::days_are_24_hours()).and_then(Duration::try_from).ok()
 }
 
@@ -29,7 +39,8 @@ pub fn in_setting(key: &str, value: &str) -> String {
 pub(crate) fn normalized(text: &str) -> Option<String> {
     let mut words = text.split(|letter: char| letter.is_whitespace() || letter == '.');
     let is_ambiguous = words.any(|word| word.trim_matches(|letter: char| !letter.is_alphabetic()) == "M");
-    (!is_ambiguous).then(|| text.split_whitespace().collect::<Vec<_>>().join(" ").to_ascii_lowercase())
+    (!is_ambiguous)
+        .then(|| number::ungrouped(text).split_whitespace().collect::<Vec<_>>().join(" ").to_ascii_lowercase())
 }
 
 #[cfg(test)]
@@ -37,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_forms_in_the_shared_table_are_read() {
+    fn the_forms_in_the_table_are_read() {
         let cases = include_str!("../tests/durations.txt").lines().filter_map(|line| line.split_once(" => "));
         assert!(20 < cases.clone().count());
         for (typed, expected) in cases {

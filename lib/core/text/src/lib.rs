@@ -8,7 +8,7 @@
 //! | bytes that may be binary, or that must be UTF-8 unless a byte order mark says otherwise | [`unmarked`] |
 //! | a stream, or its lines | [`Stream`], [`Lines`] |
 //! | a spreadsheet's CSV | [`table::rows`] |
-//! | a duration, a time | [`duration::parse`], [`time::Zone`] |
+//! | a duration, a size, a time | [`duration::parse`], [`size::parse`], [`time::Zone`] |
 //!
 //! Only the functions named `read…` do I/O, so cores may call all others. Deliberately not here: the syntax of properties,
 //! YAML and JSON.
@@ -18,6 +18,8 @@ mod encoding;
 mod file;
 mod java;
 mod lines;
+pub mod number;
+pub mod size;
 mod stream;
 pub mod table;
 pub mod time;

@@ -12,7 +12,7 @@
 //! A phrase may end with its own zone: `14:05 UTC`, `yesterday Europe/Prague`, `2026-03-01T14:05[Europe/Prague]`.
 
 use jiff::civil::{Date, DateTime};
-use jiff::tz::TimeZone;
+use jiff::tz::{Offset, TimeZone};
 use ottla_vocabulary::Timestamp;
 
 use crate::duration;
@@ -82,6 +82,15 @@ impl Zone {
         time.to_zoned(self.0.clone()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
     }
 
+    /// Returns the zone of an offset as browsers print it after `GMT`: `-5` or `+5:30`.
+    fn ahead(offset: &str) -> Option<Zone> {
+        let (sign, clock) = offset.split_at_checked(1).filter(|(sign, _)| ["+", "-"].contains(sign))?;
+        let seconds = time_of_day(clock)?.0.duration_since(jiff::civil::Time::midnight()).as_secs() as i32;
+        Offset::from_seconds(if sign == "-" { -seconds } else { seconds })
+            .ok()
+            .map(|offset| Zone(offset.to_time_zone()))
+    }
+
     fn single(&self, phrase: &str, now: Timestamp, dash: Dash) -> Option<Period> {
         if PHRASE_BYTES_MAX < phrase.len() {
             return None;
@@ -107,6 +116,7 @@ impl Zone {
         if let Some((rest, name)) = split_zone(phrase) {
             return match name {
                 "utc" | "gmt" => Zone::default().single(rest, now, dash),
+                _ if name.starts_with("gmt") => Zone::ahead(&name[3..])?.single(rest, now, dash),
                 _ if name.contains('/') => Zone::named(name)?.single(rest, now, dash),
                 // Abbreviations are ambiguous, so only those that `show` prints are read.
                 _ => self.single(rest, now, dash).filter(|period| {
@@ -244,6 +254,8 @@ mod tests {
             "2026-07-04T08:00:00.000Z",
             "2026-07-04 08:00:00 UTC",
             "2026-07-04 8:00 gmt",
+            "2026-07-04 03:00:00.000\u{a0}GMT-5",
+            "yesterday 13:30 GMT+5:30",
             "2026-07-04 03:00-05:00",
             "2026-07-04 10:00:00 +0200",
             "2026-07-04T10:00:00[Europe/Vienna]",
