@@ -1,7 +1,8 @@
 //! The shape of every route that changes something: one POST, sent first to preview and then to apply.
 //!
-//! Both steps compute the same [`Preview`], so the checks that the visitor saw are repeated right before the change.
-//! A [`Basis`] carries the preview's time and offsets to the second step, so that both act on the same range.
+//! Both steps compute the same [`Preview`]. Its seal is a hash of all that it says and stands on. The page sends the seal back,
+//! and nothing is applied unless it is still the same. A [`Basis`] carries the preview's time and offsets to the second step,
+//! so that both act on the same range.
 //!
 //! ```no_run
 //! use ottla_console_cluster::{Action, Call, Operation, Preview, Problem, Reply, Severity, Tried, command};
@@ -11,6 +12,7 @@
 //!     let topic = view.topic(&action.input)?;
 //!     let preview = Preview::new(call, format!("Delete topic {}", topic.name))
 //!         .command(command(["ottla", "topics", "delete", &topic.name]))
+//!         .stands_on(topic.id)
 //!         .consequence(Severity::ActNow, "Its messages are deleted, and cannot be put back.")
 //!         .requires(view.operations(topic), Operation::Delete, &format!("topic {}", topic.name))
 //!         .confirmed_by(&topic.name);
@@ -24,6 +26,8 @@
 //! ```
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, Hash, RandomState};
+use std::sync::LazyLock;
 
 use ottla_http::StatusCode;
 use ottla_vocabulary::{Offset, Timestamp};
@@ -31,6 +35,9 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{Call, Exact, Operation, Operations, Problem, Reply, Severity, now};
+
+/// The key of all seals, so that a seal tells nothing about a fact that the visitor may not see.
+static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
 /// The body of an action's request.
 #[derive(Clone, Debug, Deserialize, TS)]
@@ -46,6 +53,9 @@ pub struct Action<Input> {
     /// The basis of the preview that the visitor has seen. Without it, the action applies to the present.
     #[ts(optional)]
     pub basis: Option<Basis>,
+    /// The seal of the preview that the visitor has seen.
+    #[ts(optional)]
+    pub seal: Option<String>,
 }
 
 /// The time and the offsets that a preview has worked out. The page returns them, so that exactly these are applied.
@@ -76,10 +86,12 @@ pub struct Outcome<Details> {
     pub details: Details,
     /// The sentence that reports the change, once it is made.
     pub done: Option<String>,
+    /// The hash of the preview, which the page sends back to apply the action.
+    pub seal: String,
 }
 
 /// The description of an action before it is applied.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct Preview {
     /// The action in the imperative, such as "Delete topic orders".
@@ -96,6 +108,10 @@ pub struct Preview {
     pub refusal: Option<Refusal>,
     /// The preview's time and offsets, which the page sends back to apply the action.
     pub basis: Option<Basis>,
+    /// The hash of the facts that the sentences do not show.
+    #[serde(skip)]
+    #[ts(skip)]
+    pub facts: u64,
 }
 
 /// One effect of an action.
@@ -105,6 +121,10 @@ pub struct Consequence {
     pub severity: Severity,
     /// A sentence.
     pub text: String,
+    /// True if the sentence has a measurement, such as a rate, which may differ when the action is applied.
+    #[serde(skip)]
+    #[ts(skip)]
+    is_measured: bool,
 }
 
 /// The reason why an action is not available.
@@ -142,13 +162,18 @@ impl<Input> Action<Input> {
     /// Returns true if the change is to be made now, and false if only the preview is wanted.
     ///
     /// # Errors
-    /// If the visitor wants to apply an action that is refused, or has not typed its confirmation.
+    /// If the visitor wants to apply an action that is refused or has changed, or has not typed its confirmation.
     pub fn is_cleared(&self, preview: &Preview) -> Result<bool, Problem> {
         if self.step == Step::Preview {
             return Ok(false);
         }
         if let Some(Refusal { reason, remedy }) = &preview.refusal {
             return Err(Problem::new(StatusCode::FORBIDDEN, "make the change", reason, remedy));
+        }
+        if self.seal.as_ref().is_some_and(|seen| *seen != preview.seal()) {
+            let answer = "The cluster has changed since the preview, so nothing was done.";
+            let problem = Problem::new(StatusCode::CONFLICT, "make the change", answer, "Read the new preview.");
+            return Err(Problem { error_name: Some("PREVIEW_CHANGED".into()), ..problem });
         }
         let typed = self.confirmation.as_deref().unwrap_or_default();
         match &preview.confirmation {
@@ -181,8 +206,7 @@ impl Refusal {
 impl Preview {
     /// Starts a preview. It is already refused if the cluster is read-only.
     pub fn new(call: &Call, title: impl Into<String>) -> Preview {
-        let (title, refusal) = (title.into(), Refusal::of_read_only(call));
-        Preview { title, consequences: Vec::new(), command: None, yaml: None, confirmation: None, refusal, basis: None }
+        Preview { title: title.into(), refusal: Refusal::of_read_only(call), ..Preview::default() }
     }
 
     /// Sets the equivalent command.
@@ -200,8 +224,21 @@ impl Preview {
     /// Adds an effect.
     #[must_use]
     pub fn consequence(mut self, severity: Severity, text: impl Into<String>) -> Preview {
-        self.consequences.push(Consequence { severity, text: text.into() });
+        self.consequences.push(Consequence { severity, text: text.into(), is_measured: false });
         self
+    }
+
+    /// Adds an effect with a figure that moves all the time, such as a rate. Only its severity must stay the same.
+    #[must_use]
+    pub fn measurement(mut self, severity: Severity, text: impl Into<String>) -> Preview {
+        self.consequences.push(Consequence { severity, text: text.into(), is_measured: true });
+        self
+    }
+
+    /// Adds a fact that must be the same when the action is applied, such as a topic's id or a group's offsets.
+    #[must_use]
+    pub fn stands_on(self, fact: impl Hash) -> Preview {
+        Preview { facts: KEY.hash_one((self.facts, fact)), ..self }
     }
 
     /// Makes the visitor type a text, usually the name of what is destroyed.
@@ -224,13 +261,24 @@ impl Preview {
     }
 
     /// Returns the [`Outcome`] of the first step.
-    pub fn reply(self, details: impl Serialize) -> Reply {
-        Reply::json(&Outcome { preview: self, details, done: None })
+    pub fn outcome<Details>(self, details: Details) -> Outcome<Details> {
+        Outcome { seal: self.seal(), preview: self, details, done: None }
     }
 
-    /// Returns the [`Outcome`] of the second step.
+    /// Returns the reply to the first step.
+    pub fn reply(self, details: impl Serialize) -> Reply {
+        Reply::json(&self.outcome(details))
+    }
+
+    /// Returns the reply to the second step.
     pub fn done(self, sentence: impl Into<String>, details: impl Serialize) -> Reply {
-        Reply::json(&Outcome { preview: self, details, done: Some(sentence.into()) })
+        Reply::json(&Outcome { done: Some(sentence.into()), ..self.outcome(details) })
+    }
+
+    fn seal(&self) -> String {
+        let effects = self.consequences.iter().map(|one| (one.severity as u8, (!one.is_measured).then_some(&one.text)));
+        let shown = (&self.title, Vec::from_iter(effects), &self.command, &self.yaml, &self.confirmation);
+        format!("{:016x}", KEY.hash_one((shown, self.facts)))
     }
 }
 
@@ -251,11 +299,9 @@ mod tests {
 
     #[test]
     fn only_an_allowed_and_confirmed_action_is_cleared() {
-        let (title, consequences) = ("Delete".to_owned(), Vec::new());
-        let open =
-            Preview { title, consequences, command: None, yaml: None, confirmation: None, refusal: None, basis: None };
+        let open = Preview::default();
         let check = |step, typed: &str, preview: &Preview| {
-            let action = Action { step, input: (), confirmation: Some(typed.to_owned()), basis: None };
+            let action = Action { step, input: (), confirmation: Some(typed.to_owned()), basis: None, seal: None };
             action.is_cleared(preview).map_err(|problem| problem.status)
         };
         let dangerous = open.confirmed_by("orders");
@@ -265,6 +311,20 @@ mod tests {
         let forbidden = dangerous.requires(Operations::default(), Operation::Delete, "topic orders");
         assert_eq!(check(Step::Preview, "", &forbidden), Ok(false));
         assert_eq!(check(Step::Apply, "orders", &forbidden), Err(403));
+    }
+
+    #[test]
+    fn only_a_measurement_may_differ_from_the_preview() {
+        let preview = |id: u8, effect: &str, severity, rate: &str| {
+            Preview::default().stands_on(id).consequence(Severity::Note, effect).measurement(severity, rate)
+        };
+        let seal = Some(preview(1, "10 go", Severity::Note, "5/s").seal());
+        let action = Action { step: Step::Apply, input: (), confirmation: None, basis: None, seal };
+        let check = |preview| action.is_cleared(&preview).map_err(|problem| problem.status);
+        assert_eq!(check(preview(1, "10 go", Severity::Note, "6/s")), Ok(true));
+        assert_eq!(check(preview(2, "10 go", Severity::Note, "5/s")), Err(409));
+        assert_eq!(check(preview(1, "1000 go", Severity::Note, "5/s")), Err(409));
+        assert_eq!(check(preview(1, "10 go", Severity::Look, "5/s")), Err(409));
     }
 
     #[test]

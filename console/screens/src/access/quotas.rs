@@ -60,7 +60,7 @@ pub(crate) async fn change_quotas<Input: Sync>(
         preview = through_resource::preview(call, preview, change, "quotas").await;
     }
     if !action.is_cleared(&preview)? {
-        return Ok(Outcome { preview, details: None, done: None });
+        return Ok(preview.outcome(None));
     }
     match &change {
         Some(change) => through_resource::apply(call, change).await?,
@@ -76,7 +76,7 @@ pub(crate) async fn change_quotas<Input: Sync>(
     let id = call.cluster.journal().record(call.visitor.principal(), entry).await;
     let is_in_effect = is_in_effect(&mut admin, entity, &changes).await;
     let done = if is_in_effect || change.is_none() { what } else { kafka_user::PENDING.to_owned() };
-    Ok(Outcome { preview, details: Some(id), done: Some(done) })
+    Ok(Outcome { done: Some(done), ..preview.outcome(Some(id)) })
 }
 
 /// Returns an entity in words, such as "user billing with each client id".

@@ -49,7 +49,7 @@ pub(crate) async fn change_rules<Input: Sync>(
     let Some(before) = Box::pin(read_rules(call, &mut admin)).await? else {
         let preview =
             preview.refused("The brokers have no authorizer.", "Configure one; rules have no effect until then.");
-        return action.is_cleared(&preview).map(|_| Outcome { preview, details: None, done: None });
+        return action.is_cleared(&preview).map(|_| preview.outcome(None));
     };
     // Only these are put back later, so a rule that was there already is never removed by that.
     let created: Vec<Rule> = created.iter().filter(|rule| !before.contains(rule)).cloned().collect();
@@ -73,7 +73,7 @@ pub(crate) async fn change_rules<Input: Sync>(
         preview = through_resource::preview(call, preview, change, "authorization").await;
     }
     if !action.is_cleared(&preview)? {
-        return Ok(Outcome { preview, details: None, done: None });
+        return Ok(preview.outcome(None));
     }
     match &change {
         Some(change) => through_resource::apply(call, change).await?,
@@ -84,7 +84,7 @@ pub(crate) async fn change_rules<Input: Sync>(
     let id = call.cluster.journal().record(call.visitor.principal(), entry).await;
     let is_in_effect = is_in_effect(&mut admin, principal, &created, &deleted).await;
     let done = if is_in_effect || change.is_none() { what } else { kafka_user::PENDING.to_owned() };
-    Ok(Outcome { preview, details: Some(id), done: Some(done) })
+    Ok(Outcome { done: Some(done), ..preview.outcome(Some(id)) })
 }
 
 fn principal_of<'a>(created: &'a [Rule], deleted: &'a [Rule]) -> Result<&'a str, Problem> {

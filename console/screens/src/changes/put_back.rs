@@ -60,19 +60,20 @@ pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
         return Err(missing());
     }
     let step = std::mem::replace(&mut action.step, Step::Preview);
-    let mut outcome = Box::pin(run(call, &action, change)).await?;
+    let Outcome { mut preview, details, seal: inner_seal, .. } = Box::pin(run(call, &action, change)).await?;
     if let Some(reason) = Box::pin(find_later_change(call, change)).await? {
         let remedy = "Put the later change back first, or set the values on their own screen.".to_owned();
-        outcome.preview.refusal = Some(Refusal { reason, remedy });
+        preview.refusal = Some(Refusal { reason, remedy });
         // The page would offer to copy it.
-        outcome.preview.yaml = None;
+        preview.yaml = None;
     }
-    outcome.preview.confirmation = outcome.preview.confirmation.or_else(|| beneficiary(&change.undo));
+    preview.confirmation = preview.confirmation.or_else(|| beneficiary(&change.undo));
     action.step = step;
-    if action.is_cleared(&outcome.preview)? {
-        outcome = putting_back(&entry.id, Box::pin(run(call, &action, change))).await?;
+    if !action.is_cleared(&preview)? {
+        return Ok(preview.reply(details));
     }
-    Ok(Reply::json(&outcome))
+    action.seal = Some(inner_seal);
+    Ok(Reply::json(&putting_back(&entry.id, Box::pin(run(call, &action, change))).await?))
 }
 
 /// Previews or applies the action that restores the old values.
@@ -84,11 +85,10 @@ async fn run(call: &Call, action: &Action<PutBackInput>, change: &Change) -> Res
     };
     let (Outcome { preview, done, .. }, values) = match (&change.subject, &change.undo) {
         (Subject::Group(id), Undo::Offsets { topics }) => {
-            let Outcome { preview, details, done } = Box::pin(offsets::put_back(call, action, id, topics)).await?;
+            let Outcome { preview, details, done, .. } = Box::pin(offsets::put_back(call, action, id, topics)).await?;
             return Ok(Outcome {
-                preview,
-                details: PutBackDetails { offsets: Some(details), values: Vec::new() },
                 done,
+                ..preview.outcome(PutBackDetails { offsets: Some(details), values: Vec::new() })
             });
         }
         (Subject::Topic(name), Undo::TopicSettings { keys, .. }) => {
@@ -109,7 +109,7 @@ async fn run(call: &Call, action: &Action<PutBackInput>, change: &Change) -> Res
             return Err(Problem::new(StatusCode::CONFLICT, "put the change back", answer, "Make the change by hand."));
         }
     };
-    Ok(Outcome { preview, details: PutBackDetails { offsets: None, values }, done })
+    Ok(Outcome { done, ..preview.outcome(PutBackDetails { offsets: None, values }) })
 }
 
 /// Returns a sentence about a value that is no longer as the change left it. Offsets are compared where they are read.

@@ -141,7 +141,7 @@ impl<'a> Present<'a> {
         }
         let details = self.details(plan);
         if !action.is_cleared(&preview)? {
-            return Ok(Outcome { preview, details, done: None });
+            return Ok(preview.outcome(details));
         }
         let written = self.write(plan, &new).await;
         // Brokers commit each partition on its own, so a failed request may have moved some.
@@ -161,7 +161,7 @@ impl<'a> Present<'a> {
             let has_joined = matches!(problem.error_name.as_deref(), Some("UNKNOWN_MEMBER_ID" | "NON_EMPTY_GROUP"));
             if has_joined { problem.with_remedy("A member has just joined. Stop it, and try again.") } else { problem }
         })?;
-        Ok(Outcome { preview, details, done: Some(what) })
+        Ok(Outcome { done: Some(what), ..preview.outcome(details) })
     }
 
     async fn check_rights(&mut self, call: &Call, mut preview: Preview, plan: &Plan) -> Result<Preview, Problem> {

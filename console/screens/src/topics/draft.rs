@@ -28,10 +28,8 @@ impl Draft {
 
     /// Adds consequences, and keeps the gravest first.
     pub(crate) fn explain(&mut self, consequences: impl IntoIterator<Item = Consequence>) {
-        let converted = consequences
-            .into_iter()
-            .map(|(severity, text)| ottla_console_cluster::Consequence { severity: severity.into(), text });
-        self.preview.consequences.extend(converted);
+        let add = |preview: Preview, (severity, text): Consequence| preview.consequence(severity.into(), text);
+        self.preview = consequences.into_iter().fold(std::mem::take(&mut self.preview), add);
         self.preview.consequences.sort_by_key(|one| one.severity);
     }
 

@@ -117,7 +117,7 @@ pub(crate) async fn change_settings<Input: Sync>(
         Draft::new(preview.requires(view.operations(topic), Operation::AlterConfigs, &format!("topic {name}")));
     if keys.is_empty() {
         let preview = draft.preview.refused("Nothing changes.", "Enter a value that the topic does not have yet.");
-        return action.is_cleared(&preview).map(|_| Outcome { preview, details: None, done: None });
+        return action.is_cleared(&preview).map(|_| preview.outcome(None));
     }
     draft.preview.command = Some(command_of(name, &keys));
     let verdict = admin.alter_config((ResourceType::Topic, name), &changes, Effect::ValidateOnly).await;
@@ -133,7 +133,7 @@ pub(crate) async fn change_settings<Input: Sync>(
     let patch: BTreeMap<_, _> = keys.iter().map(|one| (&one.name, one.after.as_deref().map(manifest_value))).collect();
     let draft = draft.managed(call, (name, true), |resource| resource.change_spec(json!({"config": patch}))).await;
     if !action.is_cleared(&draft.preview)? {
-        return Ok(Outcome { preview: draft.preview, details: None, done: None });
+        return Ok(draft.preview.outcome(None));
     }
     if !draft.write(call).await? {
         let altered = admin.alter_config((ResourceType::Topic, name), &changes, Effect::Apply).await;
@@ -144,7 +144,7 @@ pub(crate) async fn change_settings<Input: Sync>(
         .with_undo(Undo::TopicSettings { topic_id: topic.id.to_string(), keys });
     let id = draft.record(call, entry).await;
     let done = draft.report(format!("The settings of {name} are changed."));
-    Ok(Outcome { preview: draft.preview, details: Some(id), done: Some(done) })
+    Ok(Outcome { done: Some(done), ..draft.preview.outcome(Some(id)) })
 }
 
 /// Returns the keys whose own value changes.

@@ -1,6 +1,6 @@
 // An action: a dialog that previews the change while its form is filled, and then applies it.
 //
-// It speaks the protocol of `console/cluster/src/action.rs`. The visitor can only apply the input that was previewed.
+// It speaks the protocol of `console/cluster/src/action.rs`. The visitor can only apply the preview that is shown.
 
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
@@ -72,14 +72,19 @@ export function ActionDialog<Details = null>(props: ActionDialogProps<Details>) 
     setIsApplying(true);
     const basis = preview?.basis;
     try {
-      const done = await post<Outcome<Details>>(path, { step: "apply", input, confirmation, basis });
+      const done = await post<Outcome<Details>>(path, { step: "apply", input, confirmation, basis, seal: outcome?.seal });
       onClose();
       onDone?.(done);
       announce(done.done);
       // The page that `onDone` leaves must be gone first, or it would ask for what was just deleted.
       setTimeout(refresh);
     } catch (error) {
-      setFailed({ input: wanted, problem: problemOf(error) });
+      const problem = problemOf(error);
+      if (problem.errorName === "PREVIEW_CHANGED") {
+        await query.refetch();
+        setConfirmation("");
+      }
+      setFailed({ input: wanted, problem });
       setIsApplying(false);
       // The visitor may have closed the dialog while waiting.
       if (!document.querySelector("dialog[open]")) announce(<Problem error={error} />);
