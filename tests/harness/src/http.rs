@@ -31,6 +31,8 @@ pub fn call(address: &str, method: &str, path: &str, body: &str, timeout: Durati
     stream.set_read_timeout(Some(timeout))?;
     // A response to HTTP/1.0 is never chunked, and ends with the connection.
     let headers = format!("host: {address}\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
+    // The console refuses a POST without this header, and other servers ignore it.
+    let headers = format!("{headers}\r\nx-ottla-console: 1");
     stream.write_all(format!("{method} {path} HTTP/1.0\r\n{headers}\r\n\r\n{body}").as_bytes())?;
     let mut response = String::new();
     stream.read_to_string(&mut response).with_context(|| format!("read the response to {method} {path}"))?;
