@@ -20,8 +20,8 @@ use ottla_vocabulary::{NodeId, TopicName};
 use self::proposal::Proposal;
 use crate::help::Examples;
 use crate::output::{Output, cell, nodes};
-use crate::print::{confirm, print_line};
-use crate::{Administration, values};
+use crate::print::print_line;
+use crate::{Administration, confirm, values};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Show the load of each broker, and the moves that would even it out", "ottla balance --dry-run"),
@@ -117,7 +117,8 @@ async fn balance(admin: &mut Admin, mut request: Request, options: &Options, out
         proposal.print(options.verbose);
     }
     let has_work = !proposal.plan.moves.is_empty() || observation.has_leftover_throttle();
-    let is_approved = options.yes || (has_work && !options.dry_run && !output.is_json() && ask()?);
+    let is_approved =
+        options.yes || (has_work && !options.dry_run && confirm::is_approved("\nCarry out this proposal?", output)?);
     let mut document = proposal.json();
     let mut ended = Ok(());
     if is_approved {
@@ -188,11 +189,6 @@ fn check_brokers(mode: &Mode, world: &World) -> Result<()> {
         bail!("there is no broker {id}; the brokers are {}", cell(&nodes(&Vec::from_iter(known.iter().copied()))));
     }
     Ok(())
-}
-
-/// Asks for approval, if there is a person to ask.
-fn ask() -> Result<bool> {
-    Ok(confirm("\nCarry out this proposal?")? == Some(true))
 }
 
 fn goal(name: &str) -> Result<Goal> {

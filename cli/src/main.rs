@@ -15,6 +15,7 @@ mod check;
 mod clusters;
 mod compare_replicas;
 mod configs;
+mod confirm;
 mod connectors;
 mod console;
 mod consume;
