@@ -10,22 +10,22 @@ use std::sync::Arc;
 
 use ottla_vocabulary::{Duration, NodeId, Timestamp};
 
-use crate::report::{Finding, Gap, Kind, Report, Seen, Severity, Since};
+use crate::report::{Finding, Gap, Kind, Observed, Report, Seen, Severity, Since};
 use crate::words;
 
 pub use availability::VOTER_BEHIND_MAX;
 pub use capacity::seconds_until_full;
 pub use latency::SlowRequests;
 
-/// What is known about a cluster. A part that could not be read is empty, and has a gap.
+/// What is known about a cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ClusterFacts {
     /// The registered brokers.
-    pub brokers: Option<Seen<BTreeMap<NodeId, Broker>>>,
+    pub brokers: Observed<BTreeMap<NodeId, Broker>>,
     /// The topics by name.
-    pub topics: Option<Seen<BTreeMap<String, Topic>>>,
+    pub topics: Observed<BTreeMap<String, Topic>>,
     /// The metadata quorum.
-    pub quorum: Option<Seen<Quorum>>,
+    pub quorum: Observed<Quorum>,
     /// The error of the request for the quorum, if a broker took it but no active controller answered.
     pub controller_silence: Option<Seen<String>>,
     /// The log directories of the brokers that answered.
@@ -37,8 +37,8 @@ pub struct ClusterFacts {
     /// The slow requests that the brokers report.
     pub slow_requests: Vec<Seen<SlowRequests>>,
     /// The planner's assessment.
-    pub skew: Option<Seen<Skew>>,
-    /// What could not be read.
+    pub skew: Observed<Skew>,
+    /// The parts that are missing from the other facts, such as the settings of some topics.
     pub gaps: Vec<Gap>,
 }
 
@@ -191,22 +191,26 @@ pub fn inspect_cluster(facts: &ClusterFacts, now: Timestamp) -> Report {
     findings.extend(facts.operator.iter().map(operator_waits));
     findings.extend(latency::inspect(facts));
     findings.extend(settings::inspect(facts));
-    findings.extend(Finding::of_gaps(&facts.gaps));
+    let gaps = [facts.brokers.gap(), facts.topics.gap(), facts.quorum.gap(), facts.skew.gap()];
+    findings.extend(Finding::of_gaps(gaps.into_iter().flatten().chain(&facts.gaps)));
     findings.sort_by_key(|finding| (finding.severity, finding.kind));
-    let summary =
-        match (findings.first().filter(|worst| worst.severity < Severity::Note), &facts.brokers, &facts.topics) {
-            (Some(worst), ..) => availability::with_cause(facts, worst),
-            (None, Some(brokers), Some(topics)) if topics.value.is_empty() => {
-                format!("The cluster is healthy: {}, no topics yet.", words::count(brokers.value.len(), "broker"))
-            }
-            (None, Some(brokers), Some(topics)) => {
-                let partitions = topics.value.values().map(|topic| topic.partitions.len()).sum();
-                let (brokers, partitions) =
-                    (words::count(brokers.value.len(), "broker"), words::count(partitions, "partition"));
-                format!("The cluster is healthy: {brokers}, {partitions}, all replicas in sync.")
-            }
-            (None, ..) => "The state of the brokers is not known.".to_owned(),
-        };
+    let summary = match (
+        findings.first().filter(|worst| worst.severity < Severity::Note),
+        facts.brokers.known(),
+        facts.topics.known(),
+    ) {
+        (Some(worst), ..) => availability::with_cause(facts, worst),
+        (None, Some(brokers), Some(topics)) if topics.value.is_empty() => {
+            format!("The cluster is healthy: {}, no topics yet.", words::count(brokers.value.len(), "broker"))
+        }
+        (None, Some(brokers), Some(topics)) => {
+            let partitions = topics.value.values().map(|topic| topic.partitions.len()).sum();
+            let (brokers, partitions) =
+                (words::count(brokers.value.len(), "broker"), words::count(partitions, "partition"));
+            format!("The cluster is healthy: {brokers}, {partitions}, all replicas in sync.")
+        }
+        (None, ..) => "The state of the brokers is not known.".to_owned(),
+    };
     Report { summary, as_of: now, findings }
 }
 

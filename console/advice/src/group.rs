@@ -14,15 +14,16 @@ use ottla_vocabulary::{NodeId, Offset, ProducerId, Timestamp};
 use serde::Serialize;
 
 use self::measure::Group;
+pub use self::measure::{Partition as Progress, Rates};
 use crate::PartitionName;
 use crate::cluster::TopicSettings;
-use crate::report::{Escaped, Finding, Gap, Kind, Report, Seen, as_text};
+use crate::report::{Escaped, Finding, Gap, Kind, Observed, Report, Seen, as_text};
 use crate::words::{count, date_and_time, duration};
 
 /// A partition is behind once a record has waited this many seconds. Consumers commit every 5 seconds by default.
 pub const BEHIND: f64 = 15.0;
 
-/// What is known about a group. A part that could not be read is empty, and has a gap.
+/// What is known about a group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupFacts {
     /// The group's id.
@@ -34,14 +35,14 @@ pub struct GroupFacts {
     /// The first unread record of partitions with lag; `None` if only transaction markers are left.
     pub unread: BTreeMap<PartitionName, Seen<Option<Unread>>>,
     /// The settings of the group's topics.
-    pub topics: Option<Seen<BTreeMap<String, TopicSettings>>>,
+    pub topics: Observed<BTreeMap<String, TopicSettings>>,
     /// The oldest open transaction of partitions that have one.
     pub transactions: BTreeMap<PartitionName, Seen<OpenTransaction>>,
     /// The cluster's quotas on consuming.
-    pub quotas: Option<Seen<Vec<Quota>>>,
+    pub quotas: Observed<Vec<Quota>>,
     /// Why it last rebalanced, if its coordinator tells. Apache Kafka does not.
     pub last_rebalance: Option<LastRebalance>,
-    /// What could not be read.
+    /// The parts that are missing from the other facts, such as some partitions.
     pub gaps: Vec<Gap>,
 }
 
@@ -70,8 +71,10 @@ pub struct Sample {
     pub is_for_coordination: bool,
     /// Its members by member id.
     pub members: BTreeMap<String, Member>,
-    /// The partitions that it has committed on or is assigned, as far as their leaders answered.
+    /// All partitions of the topics that it has committed on or is assigned, as far as their leaders answered.
     pub partitions: BTreeMap<PartitionName, Position>,
+    /// The number of further partitions, whose leaders did not answer.
+    pub unmeasured: usize,
 }
 
 /// A member of a group.
@@ -133,34 +136,27 @@ pub struct Quota {
     pub bytes_per_second: f64,
 }
 
-/// A group's progress in a partition on which it has committed.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Progress<'a> {
-    /// The partition.
-    pub name: &'a PartitionName,
-    /// The offsets that are left to read.
-    pub lag: usize,
-    /// The age of the first unread record, in seconds.
-    pub seconds_behind: Option<f64>,
-    /// True if the lag is large enough to report the group as behind.
-    pub is_behind: bool,
-}
-
 impl GroupFacts {
     /// Returns the figures that the findings stand on, the longest wait first.
     pub fn progress(&self) -> Vec<Progress<'_>> {
-        let partitions = Group::measure(self).partitions.into_iter().map(|one| Progress {
-            name: one.name,
-            lag: one.lag,
-            seconds_behind: one.age,
-            is_behind: one.is_behind,
-        });
-        partitions.collect()
+        Group::measure(self).partitions
     }
 
     /// Returns whether further samples could tell more, because the group is behind or is rebalancing.
     pub fn is_worth_watching(&self) -> bool {
         !self.latest.value.is_settled() || Group::measure(self).partitions.iter().any(|one| one.is_behind)
+    }
+}
+
+impl Position {
+    /// Returns the committed offset, unless it is beyond the end. Without one, auto.offset.reset decides.
+    pub fn valid_commit(&self) -> Option<Offset> {
+        self.committed.filter(|offset| *offset <= self.end)
+    }
+
+    /// Returns the first offset that the group may not have read.
+    pub fn next(&self) -> Offset {
+        self.valid_commit().map_or(self.start, |offset| offset.max(self.start))
     }
 }
 
@@ -182,25 +178,32 @@ pub fn inspect_group(facts: &GroupFacts, now: Timestamp) -> Report {
     findings.sort_by_key(|finding| finding.kind);
     let lag: usize = group.partitions.iter().map(|one| one.lag).sum();
     let waited = group.partitions.iter().filter_map(|one| one.age).max_by(f64::total_cmp);
-    let amount =
-        format!("{}{}", count(lag, "record"), waited.map(|age| format!(" and {}", duration(age))).unwrap_or_default());
-    let is_partial = if facts.gaps.is_empty() { "" } else { ", as far as it could be checked" };
+    let unmeasured = facts.latest.value.unmeasured;
+    let bound = match (0 < unmeasured, group.partitions.iter().any(Progress::is_uncertain)) {
+        (false, false) => "",
+        (false, true) => "up to ",
+        (true, false) => "at least ",
+        (true, true) => "perhaps ",
+    };
+    let time = waited.map(|age| format!(" and {}", duration(age))).unwrap_or_default();
+    let amount = format!("{bound}{}{time}", count(lag, "record"));
     let state = match findings.first() {
         Some(cause) if 0 < lag => format!("is {amount} behind. {}", cause.what),
-        Some(cause) => format!("has no lag{is_partial}. {}", cause.what),
+        _ if 0 < unmeasured && group.partitions.iter().all(|one| !one.is_behind) => {
+            format!("may be behind: its lag in {} is not known.", count(unmeasured, "partition"))
+        }
+        Some(cause) => format!("has no lag. {}", cause.what),
         None if facts.latest.value.is_for_coordination => {
             "only coordinates its members. It reads no topics, so it has no lag.".to_owned()
         }
-        None if group.partitions.is_empty() => {
-            format!("has committed no offsets{is_partial}, so its lag is not known.")
-        }
-        None if lag == 0 => format!("has read everything{is_partial}."),
+        None if group.partitions.is_empty() => "has committed no offsets, so its lag is not known.".to_owned(),
+        None if lag == 0 => "has read everything.".to_owned(),
         None if group.partitions.iter().any(|one| one.is_behind) => {
             format!("is {amount} behind. The facts do not show why.")
         }
-        None if facts.latest.value.members.is_empty() => format!("is only {amount} behind, but has no members."),
-        None => format!("keeps up{is_partial}: it is {amount} behind."),
+        None if facts.latest.value.members.is_empty() => format!("is {amount} behind, and has no members."),
+        None => format!("keeps up: it is {amount} behind."),
     };
-    findings.extend(Finding::of_gaps(&facts.gaps));
+    findings.extend(Finding::of_gaps(facts.gaps.iter().chain(facts.topics.gap()).chain(facts.quotas.gap())));
     Report { summary: format!("Group {} {state}", facts.id), as_of: now, findings }
 }

@@ -1,8 +1,8 @@
 //! Says how a cluster or a consumer group is doing: what is wrong, since when, why, and what to do.
 //!
 //! [`inspect_cluster`] and [`inspect_group`] take facts and return a [`Report`]. Every fact carries the time at which
-//! it was read. A fact that could not be read is a [`Gap`], which the report names, so that "nothing was found" is never
-//! mistaken for "all is well". Deliberately not here: reading the facts (`console/observer`).
+//! it was read. An [`Observed`] fact that is stale or missing has a [`Gap`], which the report names, so that "nothing was
+//! found" is never mistaken for "all is well". Deliberately not here: reading the facts (`console/observer`).
 //!
 //! Reading order: `report`, [`cluster`], [`group`], [`zones`], `words`.
 
@@ -23,7 +23,7 @@ pub mod zones;
 
 pub use cluster::{ClusterFacts, inspect_cluster};
 pub use group::{GroupFacts, inspect_group};
-pub use report::{Fact, Finding, Gap, Kind, Lead, Report, Seen, Severity, Since};
+pub use report::{Fact, Finding, Gap, Kind, Lead, Observed, Report, Seen, Severity, Since};
 pub use words::{count, duration, list, quoted};
 
 /// A partition by its topic and number.

@@ -19,6 +19,17 @@ pub struct Seen<T> {
     pub value: T,
 }
 
+/// A fact, as far as it could be read. A good verdict needs all of its facts to be known.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Observed<T> {
+    /// The last attempt has read it.
+    Known(Seen<T>),
+    /// An earlier attempt has read it, and the last one has failed.
+    Stale(Seen<T>, Gap),
+    /// It was never read. Without a gap, nobody has asked for it.
+    Missing(Option<Gap>),
+}
+
 /// Something that could not be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
@@ -102,6 +113,10 @@ pub enum Kind {
     ReplicasMissing,
     /// A node is away, and no worse finding follows from that.
     NodeAway,
+    /// Connectors have failed, or have no worker.
+    ConnectorDown,
+    /// Connect's workers or the schema registry do not answer, or answer with an error.
+    ServiceAway,
     /// The operator waits or has refused something.
     OperatorWaits,
     /// Requests take long.
@@ -169,6 +184,29 @@ pub struct Fact {
     pub as_of: Timestamp,
 }
 
+impl<T> Default for Observed<T> {
+    fn default() -> Observed<T> {
+        Observed::Missing(None)
+    }
+}
+
+impl<T> Observed<T> {
+    /// Returns the fact, unless it is stale or missing.
+    pub fn known(&self) -> Option<&Seen<T>> {
+        if let Observed::Known(seen) = self { Some(seen) } else { None }
+    }
+
+    /// Returns the fact, even if it is stale.
+    pub fn last(&self) -> Option<&Seen<T>> {
+        if let Observed::Known(seen) | Observed::Stale(seen, _) = self { Some(seen) } else { None }
+    }
+
+    /// Returns why the last attempt has failed.
+    pub fn gap(&self) -> Option<&Gap> {
+        if let Observed::Stale(_, gap) | Observed::Missing(Some(gap)) = self { Some(gap) } else { None }
+    }
+}
+
 impl<T> Seen<T> {
     pub(crate) fn fact(&self, text: String) -> Fact {
         Fact { text, as_of: self.as_of }
@@ -197,7 +235,8 @@ impl Finding {
     }
 
     /// Returns the finding that names the gaps, if there are any.
-    pub(crate) fn of_gaps(gaps: &[Gap]) -> Option<Finding> {
+    pub fn of_gaps<'a>(gaps: impl IntoIterator<Item = &'a Gap>) -> Option<Finding> {
+        let gaps = Vec::from_iter(gaps);
         let texts = [
             format!("Could not check {}.", words::list(gaps.iter().map(|gap| &gap.what))),
             "The requests failed, so problems there would not be reported.".to_owned(),

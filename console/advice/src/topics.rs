@@ -117,7 +117,7 @@ pub fn inspect_topic(facts: &ClusterFacts, usage: &Usage, now: Timestamp) -> (He
     report.findings.retain(|finding| {
         matches!(finding.kind, Kind::NoLeader | Kind::BelowMinIsr | Kind::ReplicasMissing | Kind::WeakSettings)
     });
-    let topic = facts.topics.as_ref().and_then(|topics| topics.value.first_key_value());
+    let topic = facts.topics.known().and_then(|topics| topics.value.first_key_value());
     let place = topic.map(|(name, _)| format!(" (topic {name})")).unwrap_or_default();
     for finding in &mut report.findings {
         // The page names the topic already.

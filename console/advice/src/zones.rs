@@ -187,7 +187,7 @@ pub fn estimate(
     let racks = Some(Racks::of(facts)).filter(|racks| 1 < racks.count)?;
     let priced_cloud = racks.cloud().filter(|_| price.is_none());
     let price = price.or(priced_cloud.map(Cloud::list_price)).unwrap_or_default();
-    let (Traffic::Measured(replicas), Some(topics)) = (traffic, &facts.topics) else {
+    let (Traffic::Measured(replicas), Some(topics)) = (traffic, facts.topics.known()) else {
         return Some(Estimate { summary: sentences::no_figure(traffic), price_per_gib: price, ..Estimate::default() });
     };
     let measured = topics

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use ottla_advice::cluster::{Certificate, Skew};
 use ottla_advice::zones::{BrokerSettings, has_zones};
-use ottla_advice::{ClusterFacts, Gap, Seen};
+use ottla_advice::{ClusterFacts, Gap, Observed, Seen};
 use ottla_client::admin::members::MetadataLog;
 use ottla_client::{ClientError, Settings};
 use ottla_observer::{Observer, gap, is_balance_meaningful};
@@ -71,7 +71,7 @@ struct Link {
 struct Rare {
     next: Option<Instant>,
     certificates: Vec<Seen<Certificate>>,
-    skew: Option<Seen<Skew>>,
+    skew: Observed<Skew>,
     broker_settings: Option<BrokerSettings>,
     gaps: Vec<Gap>,
 }
@@ -97,7 +97,7 @@ impl Survey {
             Ok(moves) => image.reassignments.extend(moves),
             Err(error) => image.facts.gaps.push(gap("the reassignments", error)),
         }
-        let registered = image.facts.brokers.iter().flat_map(|brokers| &brokers.value);
+        let registered = image.facts.brokers.known().into_iter().flat_map(|brokers| &brokers.value);
         image.brokers = Vec::from_iter(registered.map(|(id, one)| Broker {
             id: *id,
             address: brokers.address(*id),
@@ -172,13 +172,15 @@ impl Rare {
         if let Some(observer) = observer {
             let mut gaps = Vec::new();
             let certificates = observer.certificates(answering, &mut gaps).await;
-            let skew = if has_balance { observer.skew(&mut gaps).await } else { None };
+            let skew = if has_balance { observer.skew().await } else { Observed::default() };
             let needs_settings = has_zones(&image.facts) && image.operations.contains(Operation::DescribeConfigs);
             let broker_settings = if needs_settings { observer.broker_settings(answering).await } else { None };
-            let next = Some(Instant::now() + if gaps.is_empty() { RARELY } else { RETRY });
+            let next = Some(Instant::now() + if gaps.is_empty() && skew.gap().is_none() { RARELY } else { RETRY });
             *self = Rare { next, certificates, skew, broker_settings, gaps };
         }
-        self.skew = self.skew.take().filter(|_| has_balance);
+        if !has_balance {
+            self.skew = Observed::default();
+        }
         (image.facts.certificates, image.facts.skew) = (self.certificates.clone(), self.skew.clone());
         image.broker_settings = self.broker_settings;
         image.facts.gaps.extend(self.gaps.iter().cloned());
@@ -193,7 +195,10 @@ async fn read_settings(observer: &mut Observer, image: &mut Image, is_all: bool)
         if names.is_empty() {
             continue;
         }
-        let Some(read) = observer.topic_settings(&names, &mut image.facts.gaps).await else { return };
+        let read = match observer.topic_settings(&names).await {
+            Ok(read) => read,
+            Err(error) => return image.facts.gaps.push(gap("the settings of topics", error)),
+        };
         for topic in topics {
             topic.settings = read.get(&*topic.name).copied().or(topic.settings);
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_advice::zones::{self, Estimate};
-use ottla_advice::{ClusterFacts, Finding, Kind, PartitionName, Report, Seen, Severity, inspect_cluster};
+use ottla_advice::{ClusterFacts, Finding, Kind, Observed, PartitionName, Report, Seen, Severity, inspect_cluster};
 use ottla_client::admin::members::{MetadataLog, Reassignment};
 use ottla_vocabulary::NodeId;
 use serde::Serialize;
@@ -243,7 +243,7 @@ impl View {
                 ottla_advice::cluster::Topic { partitions: partitions.collect(), settings: self.settings(topic) };
             (topic.name.to_string(), facts)
         });
-        let topics = Some(Seen { as_of, value: topics.collect() });
+        let topics = Observed::Known(Seen { as_of, value: topics.collect() });
         if !self.may_describe_cluster() {
             let (brokers, certificates) = (all.brokers.clone(), all.certificates.clone());
             return ClusterFacts { brokers, topics, certificates, ..ClusterFacts::default() };

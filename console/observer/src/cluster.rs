@@ -9,14 +9,14 @@ use ottla_advice::cluster::{
     Broker, Certificate, Directory, Growth, Partition, Quorum, Share, Skew, SlowRequests, Topic,
 };
 use ottla_advice::zones::{BrokerSettings, Traffic, has_zones};
-use ottla_advice::{ClusterFacts, Gap, Seen};
+use ottla_advice::{ClusterFacts, Gap, Observed, Seen};
 use ottla_balance::{Goals, Limits, assess};
 use ottla_client::admin::directories::LogDirectory;
 use ottla_client::admin::members::{MetadataLog, PartitionName, Reassignment};
 use ottla_client::{ClientError, ErrorCode};
 use ottla_vocabulary::NodeId;
 
-use crate::{Observer, gap, or_gap, seen, zones};
+use crate::{Observer, gap, observed, or_gap, seen, zones};
 
 /// The time between two readings of the log directories.
 const GROWTH_WAIT: Duration = Duration::from_secs(2);
@@ -44,7 +44,7 @@ impl Observer {
     /// If no broker tells which brokers there are.
     pub async fn observe_cluster(&mut self) -> Result<Observation, ClientError> {
         let (mut facts, _) = self.observe_nodes().await?;
-        let brokers = facts.brokers.iter().flat_map(|brokers| &brokers.value);
+        let brokers = facts.brokers.known().into_iter().flat_map(|brokers| &brokers.value);
         let running = brokers.filter(|(_, broker)| !broker.is_fenced).map(|(id, _)| *id).collect();
         facts.topics = self.topics(facts.controller_silence.is_none(), &mut facts.gaps).await;
         let directories = self.directories(&running, &mut facts.gaps).await;
@@ -57,7 +57,7 @@ impl Observer {
         facts.certificates = self.certificates(&answering, &mut facts.gaps).await;
         facts.slow_requests = Box::pin(self.slow_requests(&answering)).await;
         if is_balance_meaningful(&facts, &answering) {
-            facts.skew = self.skew(&mut facts.gaps).await;
+            facts.skew = self.skew().await;
         }
         Ok(Observation { facts, traffic, settings })
     }
@@ -70,32 +70,35 @@ impl Observer {
         self.admin.discover_brokers().await?;
         let brokers = self.admin.registered_brokers().await?.into_iter();
         let brokers = seen(brokers.map(|one| (one.id, Broker { is_fenced: one.is_fenced, rack: one.rack })).collect());
-        let mut facts = ClusterFacts { brokers: Some(brokers), ..ClusterFacts::default() };
+        let mut facts = ClusterFacts { brokers: Observed::Known(brokers), ..ClusterFacts::default() };
         let log = self.admin.metadata_log().await;
         match &log {
-            Ok(log) => facts.quorum = Some(seen(quorum(log))),
+            Ok(log) => facts.quorum = Observed::Known(seen(quorum(log))),
             Err(error) if is_silence(error) => facts.controller_silence = Some(seen(error.to_string())),
-            Err(error) => facts.gaps.push(gap("the metadata quorum", error)),
+            Err(error) => facts.quorum = Observed::Missing(Some(gap("the metadata quorum", error))),
         }
         Ok((facts, log.ok()))
     }
 
     /// Has the planner assess the balance. This reads every replica, and takes about 1 KiB of memory for each.
-    pub async fn skew(&mut self, gaps: &mut Vec<Gap>) -> Option<Seen<Skew>> {
-        let observed = or_gap("the balance", Box::pin(balancing::observe(&mut self.admin)).await, gaps)?;
-        let skews = assess(&observed.world, Goals::default(), &Limits::default()).skews.into_iter();
-        let shares =
-            skews.map(|one| Share { dimension: one.dimension.to_string(), broker: one.broker, percent: one.percent });
-        Some(seen(shares.collect()))
+    pub async fn skew(&mut self) -> Observed<Skew> {
+        let shares = Box::pin(balancing::observe(&mut self.admin)).await.map(|read| {
+            let skews = assess(&read.world, Goals::default(), &Limits::default()).skews.into_iter();
+            skews.map(|one| Share { dimension: one.dimension.to_string(), broker: one.broker, percent: one.percent })
+        });
+        observed("the balance", shares.map(Iterator::collect))
     }
 
-    async fn topics(&mut self, has_controller: bool, gaps: &mut Vec<Gap>) -> Option<Seen<BTreeMap<String, Topic>>> {
+    async fn topics(&mut self, has_controller: bool, gaps: &mut Vec<Gap>) -> Observed<BTreeMap<String, Topic>> {
         // Asking before and after catches the moves that begin or end in between.
         let mut moves = self.moves(has_controller).await.unwrap_or_default();
-        let topics = seen(or_gap("the topics", self.admin.topics().await, gaps)?);
+        let topics = match self.admin.topics().await {
+            Ok(topics) => seen(topics),
+            Err(error) => return Observed::Missing(Some(gap("the topics", error))),
+        };
         moves.extend(or_gap("the reassignments", self.moves(has_controller).await, gaps).unwrap_or_default());
         let names: Vec<&str> = topics.value.iter().map(|topic| topic.name.as_str()).collect();
-        let settings = self.topic_settings(&names, gaps).await.unwrap_or_default();
+        let settings = or_gap("the settings of topics", self.topic_settings(&names).await, gaps).unwrap_or_default();
         let value = topics.value.into_iter().map(|topic| {
             let partitions = (0..).zip(topic.partitions).map(|(number, mut one)| {
                 if let Some(moving) = moves.get(&(topic.name.clone(), number)) {
@@ -107,7 +110,7 @@ impl Observer {
             let described = Topic { partitions: partitions.collect(), settings: settings.get(&topic.name).copied() };
             (topic.name, described)
         });
-        Some(Seen { as_of: topics.as_of, value: value.collect() })
+        Observed::Known(Seen { as_of: topics.as_of, value: value.collect() })
     }
 
     /// Returns the reassignments under way. Without a controller there is nobody to ask.
@@ -196,7 +199,7 @@ impl Observer {
 /// Returns whether there are several brokers, and all of them and the controller answer. The load is uneven during any
 /// outage, and moving replicas is not the remedy then.
 pub fn is_balance_meaningful(facts: &ClusterFacts, answering: &BTreeSet<NodeId>) -> bool {
-    let do_all_answer = facts.brokers.as_ref().is_some_and(|brokers| brokers.value.keys().eq(answering));
+    let do_all_answer = facts.brokers.known().is_some_and(|brokers| brokers.value.keys().eq(answering));
     facts.controller_silence.is_none() && do_all_answer && 1 < answering.len()
 }
 

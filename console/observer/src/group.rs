@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ottla_advice::group::{LastRebalance, Member, OpenTransaction, Position, Quota, Sample, Unread};
-use ottla_advice::{Gap, GroupFacts, PartitionName, Seen};
+use ottla_advice::{Gap, GroupFacts, Observed, PartitionName, Seen};
 use ottla_client::admin::quotas::{CLIENT_ID, USER};
 use ottla_client::admin::transactions::TransactionFilter;
 use ottla_client::{ClientError, Edge, Isolation};
 use tokio::time::Instant;
 
-use crate::{Observer, gap, or_gap, seen};
+use crate::{Observer, gap, observed, or_gap, seen};
 
 /// A group is sampled so many times while it is watched, whatever the duration.
 const SAMPLES: u32 = 30;
@@ -74,18 +74,23 @@ impl Observer {
         // The commits come first, so that none is beyond the end that is read later.
         let commits = self.admin.offsets_of_group(id, group.is_share()).await?;
         let assigned = group.members.iter().flat_map(|member| &member.partitions);
-        let names: BTreeSet<&PartitionName> = commits.keys().chain(assigned).collect();
+        let mut names: BTreeSet<PartitionName> = commits.keys().chain(assigned).cloned().collect();
         let is_for_coordination =
             names.is_empty() && group.kind == "classic" && COORDINATION_PROTOCOLS.contains(&group.assignor.as_str());
-        let topics: BTreeSet<&str> = names.iter().map(|name| name.0.as_str()).collect();
-        self.relay.refresh(&Vec::from_iter(topics)).await?;
-        let mut starts = self.relay.edges(names.iter().copied(), Edge::Beginning, Isolation::ReadUncommitted).await;
+        let topics: BTreeSet<String> = names.iter().map(|name| name.0.clone()).collect();
+        self.relay.refresh(&Vec::from_iter(topics.iter().map(String::as_str))).await?;
+        // A consumer that fails on the first record of a partition leaves no commit there.
+        for topic in topics {
+            let count = self.relay.topic(&topic).map_or(0, |(_, count)| count as i32);
+            names.extend((0..count).map(|number| (topic.clone(), number)));
+        }
+        let mut starts = self.relay.edges(&names, Edge::Beginning, Isolation::ReadUncommitted).await;
         // A leader that has not answered is not asked again.
         let answered = || starts.iter().filter(|(_, start)| start.is_ok()).map(|(name, _)| name);
         let mut ends = self.relay.edges(answered(), Edge::End, Isolation::ReadUncommitted).await;
         let mut stables = self.relay.edges(answered(), Edge::End, Isolation::ReadCommitted).await;
         let mut partitions = BTreeMap::new();
-        for name in names {
+        for name in &names {
             let mut read = || {
                 let [start, end, stable] = [&mut starts, &mut ends, &mut stables].map(|found| {
                     found.remove(name).map_or(Err("its leader did not answer".to_owned()), |one| {
@@ -102,10 +107,16 @@ impl Observer {
                 Err(error) => gaps.push(gap(&format!("partition {}-{}", name.0, name.1), error)),
             }
         }
-        let members = group.members.into_iter();
+        let (unmeasured, members) = (names.len() - partitions.len(), group.members.into_iter());
         let members = members
             .map(|one| (one.id, Member { client_id: one.client_id, host: one.host, partitions: one.partitions }));
-        Ok(Some(seen(Sample { state: group.state, is_for_coordination, members: members.collect(), partitions })))
+        Ok(Some(seen(Sample {
+            state: group.state,
+            is_for_coordination,
+            members: members.collect(),
+            partitions,
+            unmeasured,
+        })))
     }
 
     /// Adds the facts that could explain the lag in the latest sample.
@@ -116,21 +127,19 @@ impl Observer {
         mut unread: Unreads,
         mut gaps: Vec<Gap>,
     ) -> GroupFacts {
-        let has_lag =
-            |position: &Position| position.committed.is_some_and(|offset| offset.max(position.start) < position.end);
-        let lagging = latest.value.partitions.iter().filter(|(_, position)| has_lag(position));
+        let lagging = latest.value.partitions.iter().filter(|(_, position)| position.next() < position.end);
         let lagging: BTreeMap<&PartitionName, &Position> = lagging.collect();
-        let (mut topics, mut quotas) = (None, None);
+        let (mut topics, mut quotas) = (Observed::default(), Observed::default());
         let mut unknown = lagging.clone();
         unknown.retain(|name, _| !unread.contains_key(*name));
         unread.extend(Box::pin(self.first_unread(&unknown, &mut gaps)).await);
         if !lagging.is_empty() {
             let names: BTreeSet<&str> = lagging.keys().map(|name| name.0.as_str()).collect();
-            topics = self.topic_settings(&Vec::from_iter(names), &mut gaps).await.map(seen);
-            quotas = or_gap("the quotas", self.quotas().await, &mut gaps).map(seen);
+            topics = observed("the settings of topics", self.topic_settings(&Vec::from_iter(names)).await);
+            quotas = observed("the quotas", self.quotas().await);
         }
         let mut held: Vec<_> = lagging.into_iter().filter(|(_, position)| position.stable < position.end).collect();
-        held.sort_by_key(|(_, position)| position.committed.map(|offset| position.stable.0.abs_diff(offset.0)));
+        held.sort_by_key(|(_, position)| position.stable.0.abs_diff(position.next().0));
         let held = held.into_iter().take(TRANSACTIONS_MAX).map(|(name, _)| name.clone()).collect();
         let transactions = Box::pin(self.open_transactions(&held)).await;
         let transactions = or_gap("the open transactions", transactions, &mut gaps).unwrap_or_default();

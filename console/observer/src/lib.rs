@@ -4,12 +4,14 @@
 //! A request that fails becomes a gap in the facts, and the others are still made: advice is needed most when parts of
 //! a cluster do not answer. Every request has the timeout of the connection's settings.
 //!
-//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, [`conditions()`], [`trail`], [`migration`].
+//! Reading order: [`Observer`], `cluster`, `group`, `unread`, `zones`, [`conditions()`], [`reset`], [`trail`], [`migration`].
 
 mod cluster;
 mod conditions;
 mod group;
+pub mod loss;
 pub mod migration;
+pub mod reset;
 pub mod trail;
 mod unread;
 mod zones;
@@ -19,7 +21,7 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use ottla_advice::cluster::TopicSettings;
-use ottla_advice::{Gap, Seen};
+use ottla_advice::{Gap, Observed, Seen};
 use ottla_client::relay::Relay;
 use ottla_client::{Admin, ClientError, Settings};
 use ottla_vocabulary::Timestamp;
@@ -59,12 +61,11 @@ impl Observer {
     }
 
     /// Returns the settings of those topics whose settings can be read.
-    pub async fn topic_settings(
-        &mut self,
-        names: &[&str],
-        gaps: &mut Vec<Gap>,
-    ) -> Option<BTreeMap<String, TopicSettings>> {
-        let read = or_gap("the settings of topics", self.admin.topic_settings(names, &TOPIC_KEYS).await, gaps)?;
+    ///
+    /// # Errors
+    /// If the request fails.
+    pub async fn topic_settings(&mut self, names: &[&str]) -> Result<BTreeMap<String, TopicSettings>, ClientError> {
+        let read = self.admin.topic_settings(names, &TOPIC_KEYS).await?;
         let settings = read.into_iter().filter_map(|(name, values)| {
             let text = |key: &str| values.get(key).map(String::as_str);
             // A negative limit means that there is none.
@@ -85,7 +86,7 @@ impl Observer {
             };
             Some((name, settings))
         });
-        Some(settings.collect())
+        Ok(settings.collect())
     }
 }
 
@@ -97,6 +98,11 @@ pub fn now() -> Timestamp {
 /// Returns a gap that has just occurred.
 pub fn gap(what: &str, error: impl Display) -> Gap {
     Gap { what: what.to_owned(), error: error.to_string(), as_of: now() }
+}
+
+/// Returns the fact that a request has just read, or has failed to read.
+pub fn observed<T>(what: &str, result: Result<T, impl Display>) -> Observed<T> {
+    result.map_or_else(|error| Observed::Missing(Some(gap(what, error))), |value| Observed::Known(seen(value)))
 }
 
 /// Stamps a value that has just been read.

@@ -20,7 +20,7 @@ struct Degraded<'a> {
 }
 
 pub(super) fn inspect(facts: &ClusterFacts) -> Vec<Finding> {
-    let topics = facts.topics.iter().flat_map(|topics| &topics.value);
+    let topics = facts.topics.known().into_iter().flat_map(|topics| &topics.value);
     let partitions = topics.flat_map(|(name, topic)| {
         topic.partitions.iter().enumerate().map(move |(number, partition)| {
             // Brokers cap the minimum at the number of replicas.
@@ -35,7 +35,7 @@ pub(super) fn inspect(facts: &ClusterFacts) -> Vec<Finding> {
     };
     let mut findings: Vec<Finding> =
         [Kind::NoLeader, Kind::BelowMinIsr, Kind::ReplicasMissing].into_iter().filter_map(of_kind).collect();
-    findings.extend(facts.quorum.as_ref().and_then(|quorum| of_quorum(facts, quorum)));
+    findings.extend(facts.quorum.known().and_then(|quorum| of_quorum(facts, quorum)));
     findings.extend(facts.controller_silence.as_ref().map(of_silence));
     findings.extend(of_idle_brokers(facts, &degraded));
     findings
@@ -43,7 +43,7 @@ pub(super) fn inspect(facts: &ClusterFacts) -> Vec<Finding> {
 
 /// Returns the sentence of a finding, after one that names the brokers whose absence has caused it.
 pub(super) fn with_cause(facts: &ClusterFacts, finding: &Finding) -> String {
-    let brokers = facts.brokers.iter().flat_map(|brokers| &brokers.value);
+    let brokers = facts.brokers.known().into_iter().flat_map(|brokers| &brokers.value);
     let away: Vec<NodeId> = brokers.filter(|(_, broker)| broker.is_fenced).map(|(id, _)| *id).collect();
     let cause = format!("{} {} away.", named("Broker", &away), agreeing(away.len(), ["is", "are"]));
     match finding.kind {
@@ -132,7 +132,7 @@ fn of_partitions(facts: &ClusterFacts, kind: Kind, affected: &[&Degraded<'_>]) -
                 .to_owned(),
         );
     }
-    let seen = facts.topics.as_ref().expect("the partitions come from the topics");
+    let seen = facts.topics.known().expect("the partitions come from the topics");
     // A partition fails with the last of its replicas, and lacks one from the first on.
     let is_explained = away.len() == missing.len();
     let since = left(facts, &away, severity == Severity::ActNow).filter(|_| is_explained);
@@ -145,7 +145,7 @@ fn of_partitions(facts: &ClusterFacts, kind: Kind, affected: &[&Degraded<'_>]) -
 /// Reports the fenced brokers that no finding about partitions names.
 fn of_idle_brokers(facts: &ClusterFacts, degraded: &[Degraded<'_>]) -> Option<Finding> {
     let named_already: BTreeSet<NodeId> = degraded.iter().flat_map(Degraded::missing).collect();
-    let brokers = facts.brokers.as_ref()?.value.iter();
+    let brokers = facts.brokers.known()?.value.iter();
     let away = brokers.filter(|(id, broker)| broker.is_fenced && !named_already.contains(*id));
     let away: Vec<NodeId> = away.map(|(id, _)| *id).collect();
     let texts = [
@@ -178,7 +178,7 @@ fn of_quorum(facts: &ClusterFacts, quorum: &Seen<Quorum>) -> Option<Finding> {
         agreeing(working, ["is", "are"])
     );
     let bring_back = format!("Bring {} back, and restart no other controller until then.", named("controller", &away));
-    let is_large = facts.brokers.as_ref().is_some_and(|brokers| 1 < brokers.value.len());
+    let is_large = facts.brokers.known().is_some_and(|brokers| 1 < brokers.value.len());
     let (kind, severity, what, remedy) = match (away.is_empty(), working <= majority) {
         (false, true) if working < majority => {
             (Kind::QuorumAtRisk, Severity::ActNow, "The metadata quorum has no majority.".to_owned(), bring_back)
@@ -223,18 +223,18 @@ fn of_silence(error: &Seen<String>) -> Finding {
 }
 
 fn is_away(facts: &ClusterFacts, id: NodeId) -> bool {
-    facts.brokers.as_ref().is_some_and(|brokers| brokers.value.get(&id).is_none_or(|broker| broker.is_fenced))
+    facts.brokers.known().is_some_and(|brokers| brokers.value.get(&id).is_none_or(|broker| broker.is_fenced))
 }
 
 fn away_facts(facts: &ClusterFacts, away: &[NodeId]) -> Option<Fact> {
-    let brokers = facts.brokers.as_ref().filter(|_| !away.is_empty())?;
+    let brokers = facts.brokers.known().filter(|_| !away.is_empty())?;
     let state = |id| if brokers.value.contains_key(id) { "fenced" } else { "not listed" };
     Some(brokers.fact(list(away.iter().map(|id| format!("broker {id} is {}", state(id))))))
 }
 
 /// Returns when the first or the last of these nodes left, if that is known for all of them.
 fn left(facts: &ClusterFacts, nodes: &[NodeId], is_last: bool) -> Option<Since> {
-    let fetches = &facts.quorum.as_ref()?.value.last_fetches;
+    let fetches = &facts.quorum.known()?.value.last_fetches;
     // A node that is starting is fenced, but fetches again.
     let newest = *fetches.values().max()?;
     let times =

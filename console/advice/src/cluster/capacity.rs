@@ -17,7 +17,7 @@ const CERTIFICATE_URGENT: f64 = 2.0 * DAY;
 
 pub(super) fn inspect(facts: &ClusterFacts, now: Timestamp) -> impl Iterator<Item = Finding> {
     let findings =
-        [offline(facts), full(facts, now), expiring(&facts.certificates, now), facts.skew.as_ref().and_then(skew)];
+        [offline(facts), full(facts, now), expiring(&facts.certificates, now), facts.skew.known().and_then(skew)];
     findings.into_iter().flatten()
 }
 
@@ -38,7 +38,7 @@ fn full(facts: &ClusterFacts, now: Timestamp) -> Option<Finding> {
     let mut filling: Vec<(f64, f64, &Seen<Directory>)> = (facts.directories.iter())
         .filter_map(|one| {
             let (total, free) = one.value.space.filter(|(total, _)| 0 < *total)?;
-            let settings = |topic: &str| facts.topics.as_ref()?.value.get(topic)?.settings;
+            let settings = |topic: &str| facts.topics.known()?.value.get(topic)?.settings;
             let (used, left) = (1.0 - free as f64 / total as f64, seconds_until_full(&one.value, settings, DAY));
             (left.is_some() || NEARLY_FULL <= used).then_some((left.unwrap_or(f64::INFINITY), used, one))
         })

@@ -68,7 +68,7 @@ const RULES: [Rule; 6] = [
 ];
 
 pub(super) fn inspect(facts: &ClusterFacts) -> Vec<Finding> {
-    let (Some(brokers), Some(topics)) = (&facts.brokers, &facts.topics) else { return Vec::new() };
+    let (Some(brokers), Some(topics)) = (facts.brokers.known(), facts.topics.known()) else { return Vec::new() };
     let findings = RULES.iter().filter(|_| 1 < brokers.value.len()).filter_map(|rule| {
         let weak = topics.value.iter().filter_map(|(name, topic)| Some((name, (rule.find)(topic, &brokers.value)?)));
         let weak: Vec<_> = weak.map(|(name, detail)| topics.fact(format!("{name}: {detail}"))).collect();

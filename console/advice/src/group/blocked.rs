@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_vocabulary::Offset;
+
 use super::measure::{Group, Partition, waiting_since};
 use super::{Member, OpenTransaction, pace};
 use crate::report::{Finding, Kind, Lead, Severity, Since};
@@ -31,7 +33,7 @@ fn nobody_reads(group: &Group<'_>) -> Option<Finding> {
     let texts = if has_members {
         [
             format!("No member reads {} of {topics}.", count(unread.len(), "partition")),
-            "The group has offsets there, but none of its members is assigned these partitions.".to_owned(),
+            format!("None of the group's members is assigned these partitions.{}", caveat(&unread)),
             format!(
                 "Subscribe to the topic again. If the group no longer needs it: `ottla groups delete-offsets {} --topic {}`.",
                 quoted(&group.facts.id),
@@ -39,11 +41,9 @@ fn nobody_reads(group: &Group<'_>) -> Option<Finding> {
             ),
         ]
     } else {
-        let watched =
-            (0.0 < group.watched).then(|| format!(", and has committed nothing there in {}", duration(group.watched)));
         [
             format!("Nobody reads {topics}."),
-            format!("The group has no members{}.", watched.unwrap_or_default()),
+            format!("The group has no members.{}", caveat(&unread)),
             format!(
                 "Start its consumers. If the group is no longer needed: `ottla groups delete {}`.",
                 quoted(&group.facts.id)
@@ -56,6 +56,15 @@ fn nobody_reads(group: &Group<'_>) -> Option<Finding> {
     });
     let finding = Finding::new(Kind::NobodyReads, Severity::Look, texts).since(waiting_since(&unread));
     Some(finding.with([group.state()]).with(last_members).with(group.describe(&unread)))
+}
+
+/// Returns a further sentence if the group lacks a commit in some of these partitions.
+fn caveat(partitions: &[&Partition<'_>]) -> String {
+    let names =
+        Vec::from_iter(partitions.iter().filter(|one| one.is_uncertain()).map(|one| words::partition(one.name)));
+    let text =
+        format!(" It has no valid commit in {}, so auto.offset.reset=latest skips the records there.", list(&names));
+    if names.is_empty() { String::new() } else { text }
 }
 
 fn members_churn(group: &Group<'_>) -> Option<Finding> {
@@ -107,24 +116,20 @@ fn stuck(group: &Group<'_>) -> Option<Finding> {
     let offset = first.unread.map_or(first.committed, |unread| unread.offset).0;
     let is_working =
         group.partitions.iter().any(|one| one.advances() && one.reader.is_some_and(|(other, _)| other == id));
-    let why = match is_working {
-        true => {
-            format!(
-                "Its reader, {}, commits on other partitions, so it may be failing on this record or a later one.",
-                member.name()
-            )
+    let habit = match is_working {
+        true => "commits on other partitions, so it may be failing on this record or a later one",
+        false => {
+            "is still a member but commits nothing. It may be failing on a record, be blocked, or commit less often"
         }
-        false => format!(
-            "Its reader, {}, is still a member but commits nothing. It may be failing on a record, be blocked, or commit less often.",
-            member.name()
-        ),
     };
-    let others = (1 < stuck.len())
-        .then(|| format!(", nor {} {} other", words::agreeing(stuck.len() - 1, ["has", "have"]), stuck.len() - 1));
-    let others = others.map(|text| text + words::agreeing(stuck.len() - 1, ["", "s"])).unwrap_or_default();
+    let others = match stuck.len() - 1 {
+        0 => String::new(),
+        1 => ", nor has 1 other".to_owned(),
+        more => format!(", nor have {more} others"),
+    };
     let texts = [
         format!("Partition {} has not moved from offset {offset} in {watched}{others}.", words::partition(first.name)),
-        why,
+        format!("Its reader, {}, {habit}.{}", member.name(), caveat(&stuck)),
         format!(
             "Read that consumer's log, and the record: `ottla consume {topic} --partition {number} --offset {offset} --max-messages 1`. \
              To skip it, stop the consumers and run `ottla groups reset-offsets {} --topic {topic}:{number} --to-offset {} --execute`.",
@@ -133,12 +138,12 @@ fn stuck(group: &Group<'_>) -> Option<Finding> {
         ),
     ];
     // A client that is far over its quota is paused for a long time.
-    let quotas = group.facts.quotas.iter().flat_map(|seen| {
+    let quotas = group.facts.quotas.known().into_iter().flat_map(|seen| {
         let matching = seen.value.iter().filter(|quota| quota.may_apply_to(&member.client_id));
         matching.map(|quota| seen.fact(format!("it may be throttled by {}", pace::describe(quota))))
     });
     let finding = Finding::new(Kind::PartitionStuck, Severity::Look, texts).since(waiting_since(&stuck));
-    let record = Lead::Record(first.name.clone(), first.unread.map_or(first.committed, |unread| unread.offset));
+    let record = Lead::Record(first.name.clone(), Offset(offset));
     Some(finding.about(record).with(group.describe(&stuck)).with(quotas))
 }
 

@@ -38,7 +38,7 @@ pub(super) fn describe(quota: &Quota) -> String {
 }
 
 fn quota(group: &Group<'_>, moving: &[&Partition<'_>]) -> Option<Finding> {
-    let quotas = group.facts.quotas.as_ref()?;
+    let quotas = group.facts.quotas.known()?;
     let reading = quotas.value.iter().flat_map(|quota| {
         // Each broker meters on its own. Without a client id in the rule, all clients of a user share the quota.
         let mut meters: BTreeMap<(NodeId, Option<&str>), f64> = BTreeMap::new();

@@ -29,8 +29,8 @@ fn already_deleted(group: &Group<'_>) -> Option<Finding> {
 }
 
 fn soon_deleted(group: &Group<'_>, now: Timestamp) -> Option<Finding> {
-    let topics = group.facts.topics.as_ref()?;
-    let at_risk = group.partitions.iter().filter(|one| one.is_behind).filter_map(|one| {
+    let topics = group.facts.topics.known()?;
+    let at_risk = group.partitions.iter().filter(|one| one.is_behind && !one.is_uncertain()).filter_map(|one| {
         let settings = topics.value.get(&one.name.0)?;
         let limits = [by_time(one, settings), by_size(one, settings)].into_iter().flatten();
         let (left, limit) = limits.filter(|(left, _)| *left < DAY).min_by(|a, b| a.0.total_cmp(&b.0))?;

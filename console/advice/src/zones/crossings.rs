@@ -77,7 +77,7 @@ struct Reads {
 
 impl<'a> Racks<'a> {
     pub(super) fn of(facts: &'a ClusterFacts) -> Racks<'a> {
-        let brokers = facts.brokers.iter().flat_map(|brokers| &brokers.value);
+        let brokers = facts.brokers.known().into_iter().flat_map(|brokers| &brokers.value);
         let racks = brokers.clone().filter_map(|(id, broker)| Some((*id, broker.rack.as_deref()?)));
         let of_broker = BTreeMap::from_iter(racks.filter(|(_, rack)| !rack.is_empty()));
         let missing = brokers.map(|(id, _)| *id).filter(|id| !of_broker.contains_key(id)).collect();

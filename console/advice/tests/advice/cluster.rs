@@ -6,7 +6,7 @@ use ottla_advice::{Kind, Seen};
 use ottla_vocabulary::{Duration, NodeId};
 use std::sync::Arc;
 
-use crate::{Cases, at, gap, seen};
+use crate::{Cases, at, gap, known, seen, value};
 
 const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 const GIB: u64 = 1 << 30;
@@ -27,16 +27,16 @@ fn healthy() -> ClusterFacts {
     let orders = Topic { partitions: NODES.map(partition).into(), settings: Some(settings) };
     let voters = NODES.map(|id| (id, Some(Duration::ZERO))).into();
     ClusterFacts {
-        brokers: Some(seen(NODES.map(|id| (id, Broker::default())).into())),
-        topics: Some(seen([("orders".to_owned(), orders)].into())),
-        quorum: Some(seen(Quorum { voters, last_fetches: NODES.map(|id| (id, at(0))).into() })),
+        brokers: known(NODES.map(|id| (id, Broker::default())).into()),
+        topics: known([("orders".to_owned(), orders)].into()),
+        quorum: known(Quorum { voters, last_fetches: NODES.map(|id| (id, at(0))).into() }),
         directories: NODES.map(directory).into(),
         ..ClusterFacts::default()
     }
 }
 
 fn orders(facts: &mut ClusterFacts) -> &mut Topic {
-    facts.topics.as_mut().unwrap().value.get_mut("orders").unwrap()
+    value(&mut facts.topics).get_mut("orders").unwrap()
 }
 
 fn settings(facts: &mut ClusterFacts) -> &mut TopicSettings {
@@ -44,7 +44,7 @@ fn settings(facts: &mut ClusterFacts) -> &mut TopicSettings {
 }
 
 fn broker(facts: &mut ClusterFacts, id: i32) -> &mut Broker {
-    facts.brokers.as_mut().unwrap().value.entry(NodeId(id)).or_default()
+    value(&mut facts.brokers).entry(NodeId(id)).or_default()
 }
 
 fn drop_from_isr(facts: &mut ClusterFacts, id: i32) {
@@ -57,12 +57,12 @@ fn drop_from_isr(facts: &mut ClusterFacts, id: i32) {
 /// Takes a broker down some seconds ago.
 fn stop(facts: &mut ClusterFacts, id: i32, seconds: i64) {
     broker(facts, id).is_fenced = true;
-    facts.quorum.as_mut().unwrap().value.last_fetches.insert(NodeId(id), at(-seconds));
+    value(&mut facts.quorum).last_fetches.insert(NodeId(id), at(-seconds));
     drop_from_isr(facts, id);
 }
 
 fn lose_voter(facts: &mut ClusterFacts, id: i32) {
-    facts.quorum.as_mut().unwrap().value.voters.insert(NodeId(id), Some(Duration::from_secs(120)));
+    value(&mut facts.quorum).voters.insert(NodeId(id), Some(Duration::from_secs(120)));
 }
 
 fn write(facts: &mut ClusterFacts, mib_per_second: f64) {
@@ -112,10 +112,11 @@ fn outages() {
     });
     cases.cluster("an empty broker is fenced", &[NodeAway], |facts| broker(facts, 4).is_fenced = true);
     cases.cluster("one of five voters is down", &[NodeAway], |facts| {
-        facts.quorum.as_mut().unwrap().value.voters.extend([(NodeId(4), Some(Duration::ZERO)), (NodeId(5), None)]);
+        value(&mut facts.quorum).voters.extend([(NodeId(4), Some(Duration::ZERO)), (NodeId(5), None)]);
     });
     cases.cluster("no controller answers", &[QuorumAtRisk], |facts| {
-        (facts.quorum, facts.controller_silence) = (None, Some(seen("no response within 5 s".to_owned())));
+        (facts.quorum, facts.controller_silence) =
+            (Default::default(), Some(seen("no response within 5 s".to_owned())));
     });
     insta::assert_snapshot!(cases.0);
 }
@@ -149,7 +150,7 @@ fn what_runs_out() {
     cases.cluster("a certificate has expired", &[CertificateExpiry], |facts| facts.certificates.push(certificate(-1)));
     cases.cluster("skew", &[Skew], |facts| {
         let share = |id, percent| Share { dimension: "disk usage".to_owned(), broker: NodeId(id), percent };
-        facts.skew = Some(seen(vec![share(3, 0), share(1, 150)]));
+        facts.skew = known(vec![share(3, 0), share(1, 150)]);
     });
     insta::assert_snapshot!(cases.0);
 }
@@ -187,11 +188,11 @@ fn settings_operator_and_gaps() {
         (1..=4).for_each(|id| broker(facts, id).rack = Some("a".to_owned()));
     });
     cases.cluster("one controller for three brokers", &[QuorumAtRisk], |facts| {
-        facts.quorum.as_mut().unwrap().value.voters.retain(|id, _| id.0 == 1);
+        value(&mut facts.quorum).voters.retain(|id, _| id.0 == 1);
     });
     cases.cluster("a single node", &[], |facts| {
-        facts.quorum.as_mut().unwrap().value.voters.retain(|id, _| id.0 == 1);
-        facts.brokers.as_mut().unwrap().value.retain(|id, _| id.0 == 1);
+        value(&mut facts.quorum).voters.retain(|id, _| id.0 == 1);
+        value(&mut facts.brokers).retain(|id, _| id.0 == 1);
         orders(facts).partitions =
             vec![Partition { leader: Some(NodeId(1)), replicas: vec![NodeId(1)], in_sync: vec![NodeId(1)] }.into()];
     });

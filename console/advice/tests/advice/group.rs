@@ -8,7 +8,7 @@ use ottla_advice::group::{self, GroupFacts, Member, Position, Sample, Unread, in
 use ottla_advice::{PartitionName, Seen};
 use ottla_vocabulary::{Duration, NodeId, Offset, ProducerId};
 
-use crate::{Cases, at, gap, seen};
+use crate::{Cases, at, gap, known, seen, value};
 
 /// A partition: its reader, its lag in records and in seconds, and the records per second that are written and read.
 type Flow = (Option<usize>, i64, i64, i64, i64);
@@ -53,9 +53,9 @@ fn watched(members: usize, flows: &[Flow]) -> GroupFacts {
         earlier: (-20..0).map(sample).collect(),
         latest: sample(0),
         unread: unread.collect(),
-        topics: Some(seen([("orders".to_owned(), settings)].into())),
+        topics: known([("orders".to_owned(), settings)].into()),
         transactions: BTreeMap::new(),
-        quotas: Some(seen(Vec::new())),
+        quotas: known(Vec::new()),
         last_rebalance: None,
         gaps: Vec::new(),
     }
@@ -70,7 +70,7 @@ fn first_positions(facts: &mut GroupFacts) -> impl Iterator<Item = &mut Position
 }
 
 fn settings(facts: &mut GroupFacts) -> &mut TopicSettings {
-    facts.topics.as_mut().unwrap().value.get_mut("orders").unwrap()
+    value(&mut facts.topics).get_mut("orders").unwrap()
 }
 
 fn keep_for(facts: &mut GroupFacts, seconds: u64) {
@@ -79,7 +79,7 @@ fn keep_for(facts: &mut GroupFacts, seconds: u64) {
 
 fn limit(facts: &mut GroupFacts, client_id: &str, bytes_per_second: f64) {
     let quota = group::Quota { user: None, client_id: Some(Some(client_id.to_owned())), bytes_per_second };
-    facts.quotas.as_mut().unwrap().value.push(quota);
+    value(&mut facts.quotas).push(quota);
 }
 
 /// Gives the first member a new id at each of these samples.
@@ -113,7 +113,11 @@ fn nothing_is_claimed_without_facts() {
         facts.unread.insert(name(0), seen(None));
     });
     cases.group("no commit yet", &[], watched(1, &[KEEPS_UP]), |facts| {
-        first_positions(facts).for_each(|one| one.committed = None);
+        first_positions(facts).for_each(|one| (one.committed, one.start) = (None, Offset(COMMITTED)));
+    });
+    cases.group("a partition has no leader", &[Unchecked], watched(1, &[(Some(0), 0, 0, 0, 0)]), |facts| {
+        facts.latest.value.unmeasured = 1;
+        facts.gaps.push(gap("partition orders-1", "it has no leader"));
     });
     cases.group("one sample shows no movement", &[], watched(1, &[STUCK]), |facts| facts.earlier.clear());
     cases.group("a consumer without membership reads", &[TooSlow], watched(0, &[(None, 60_000, 600, 100, 50)]), |_| ());
@@ -164,6 +168,12 @@ fn not_reading() {
         samples(facts).for_each(|sample| sample.state = "PreparingRebalance".to_owned());
     });
     cases.group("one partition stands still", &[PartitionStuck], watched(1, &[KEEPS_UP, STUCK]), |_| ());
+    cases.group("it fails on its first record", &[PartitionStuck], watched(1, &[STUCK]), |facts| {
+        first_positions(facts).for_each(|one| (one.committed, one.start) = (None, Offset(COMMITTED)));
+    });
+    cases.group("a move is no reading", &[NobodyReads], watched(0, &[(None, 500, 600, 0, 0)]), |facts| {
+        first_positions(facts).take(9).for_each(|one| one.committed = Some(Offset(COMMITTED - 1)));
+    });
     cases.group("all stand still", &[PartitionStuck], watched(1, &[STUCK; 3]), |facts| limit(facts, "billing-0", 10.0));
     let hold = |facts: &mut GroupFacts, id: Option<&str>| {
         first_positions(facts).for_each(|one| one.stable = Offset(COMMITTED));

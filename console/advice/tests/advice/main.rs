@@ -10,7 +10,7 @@ mod services;
 mod topics;
 mod zones;
 
-use ottla_advice::{Gap, Kind, Report, Seen};
+use ottla_advice::{Gap, Kind, Observed, Report, Seen};
 use ottla_vocabulary::Timestamp;
 
 /// Returns the time that is some seconds after 2026-03-01 14:00:00 UTC.
@@ -20,6 +20,15 @@ fn at(seconds: i64) -> Timestamp {
 
 fn seen<T>(value: T) -> Seen<T> {
     Seen { as_of: at(0), value }
+}
+
+fn known<T>(value: T) -> Observed<T> {
+    Observed::Known(seen(value))
+}
+
+fn value<T>(fact: &mut Observed<T>) -> &mut T {
+    let Observed::Known(seen) = fact else { panic!("the fact is not known") };
+    &mut seen.value
 }
 
 fn gap(what: &str, error: &str) -> Gap {

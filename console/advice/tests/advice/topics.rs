@@ -1,12 +1,12 @@
 //! The sentences about topics, and the consequences of changing one.
 
 use ottla_advice::cluster::{Broker, Partition, Topic, TopicSettings};
-use ottla_advice::topics::change::{Consequence, Cut, Loss, Retention, of_deletion, of_growth, of_retention};
+use ottla_advice::topics::change::{Consequence, Loss, Retention, needs_consent, of_deletion, of_growth, of_retention};
 use ottla_advice::topics::{Headline, Reader, Totals, Usage, inspect_topic, summarize_topics};
 use ottla_advice::{ClusterFacts, Kind, Severity};
 use ottla_vocabulary::{Duration, NodeId};
 
-use crate::{at, seen};
+use crate::{at, known};
 
 pub(crate) fn text(headline: &Headline) -> String {
     format!("{} | {} | {}", headline.severity.map_or("well", Severity::label), headline.summary, headline.detail)
@@ -51,8 +51,8 @@ fn a_topic_opens_with_its_trouble_or_else_with_its_traffic() {
         let settings = TopicSettings { retention: Some(Duration::from_secs(7 * 86_400)), ..Default::default() };
         let topic = Topic { partitions: vec![partition.into()], settings: Some(settings) };
         let facts = ClusterFacts {
-            brokers: Some(seen([(NodeId(1), Broker::default())].into())),
-            topics: Some(seen([("orders".to_owned(), topic)].into())),
+            brokers: known([(NodeId(1), Broker::default())].into()),
+            topics: known([("orders".to_owned(), topic)].into()),
             ..Default::default()
         };
         inspect_topic(&facts, usage, at(0)).0
@@ -66,39 +66,47 @@ fn a_topic_opens_with_its_trouble_or_else_with_its_traffic() {
 #[test]
 fn only_stricter_rules_delete() {
     let week = retention("delete", "604800000", "-1");
-    assert_eq!(retention("delete", "-1", "-1").stricter_than(week), Retention::default());
-    assert_eq!(week.stricter_than(week), Retention::default());
-    assert_eq!(retention("delete", "604800000", "5").stricter_than(week).bytes, Some(5));
+    assert!(!retention("delete", "-1", "-1").is_shorter_than(week) && !week.is_shorter_than(week));
+    assert!(retention("delete", "604800000", "5").is_shorter_than(week));
     // The limit has been set all along, but has no effect on a topic that is only compacted.
-    assert_eq!(week.stricter_than(retention("compact", "604800000", "-1")), week);
-    assert!(retention("compact,delete", "-1", "-1").stricter_than(week).is_compacted);
+    assert!(week.is_shorter_than(retention("compact", "604800000", "-1")));
+    assert!(needs_consent(&of_retention(week, Some(retention("compact,delete", "-1", "-1")), None)));
+    assert!(needs_consent(&of_retention(week, None, None)));
+    assert!(!needs_consent(&of_retention(week, Some(week), Some(&Loss::default()))));
+    assert_eq!(of_retention(week, Some(week), None), []);
 }
 
 #[test]
-fn a_shorter_retention_says_what_it_deletes() {
-    let cut = Cut { start: 100, kept: 350, end: 1100, bytes: Some(4 << 30) };
-    assert_eq!((cut.within(1 << 30).kept, cut.within(4 << 30).kept), (850, 350));
-    let loss = Loss { cuts: vec![cut], unmeasured: 1, before: Some(at(-3600)), unread_by: vec!["audit".to_owned()] };
-    insta::assert_snapshot!(lines(&of_retention(retention("delete", "3600000", "-1"), &loss)), @r"
-    ■ act now: Deletes 250 messages, about 1 GiB: all before 2026-03-01 13:00:00 UTC.
+fn a_shorter_retention_says_what_goes_now_and_what_goes_later() {
+    let say = |loss| lines(&of_retention(Retention::default(), Some(retention("delete", "3600000", "1024")), Some(&loss)));
+    let unread_by = vec!["audit".to_owned()];
+    let loss = Loss { now: 250, bytes: Some(1 << 30), soon: 20, overdue: 7, unmeasured: 1, unread_by, ..Loss::default() };
+    insta::assert_snapshot!(say(loss), @r"
+    ■ act now: Deletes 250 messages, about 1 GiB, at the brokers' next check.
+    ■ act now: At the present pace, up to 20 messages will follow within 5 minutes.
     ○ unknown: The loss in 1 partition could not be measured.
     ■ act now: The group audit has not read all of them.
-    · note: Brokers delete whole segments, so some messages stay for longer than the limit.
+    ■ act now: Later, at least 7 messages will go that are already beyond the limit. Brokers delete only whole segments.
     ▲ look: The setting can be put back, but deleted messages cannot.
     ");
-    assert_eq!(of_retention(Retention::default(), &loss), []);
+    insta::assert_snapshot!(say(Loss { now: 250, is_bound: true, emptied: 2, ..Loss::default() }), @r"
+    ■ act now: Deletes at most 250 messages, at the brokers' next check.
+    ■ act now: In 2 partitions, all may go, including those that arrive meanwhile.
+    ○ unknown: The brokers did not tell which segments go, as with Apache Kafka or tiered storage. Fewer may go, or none. The limit on size leaves each partition 1 KiB.
+    ▲ look: The setting can be put back, but deleted messages cannot.
+    ");
 }
 
 #[test]
 fn a_deletion_names_the_content_the_readers_and_the_last_write() {
-    insta::assert_snapshot!(lines(&of_deletion(&used(), at(0))), @r"
-    ■ act now: Deletes 900 messages, 3 MiB. The oldest is from 2026-02-28 14:00:00 UTC.
+    insta::assert_snapshot!(lines(&of_deletion(&used(), Some("2026-02-28 15:00:00 CET".to_owned()), at(0))), @r"
+    ■ act now: Deletes all it holds: 900 messages, 3 MiB. The oldest is from 2026-02-28 15:00:00 CET.
     ■ act now: The group billing is reading it now.
     ▲ look: The group audit has offsets in it, but no members now.
     ▲ look: A producer wrote to it 1 min 30 s ago.
     ");
     let large = Usage { messages: Some(1_200_000), is_compacted: true, ..used() };
-    assert!(of_deletion(&large, at(0))[0].1.starts_with("Deletes at most 1\u{202f}200\u{202f}000 messages"));
+    assert!(of_deletion(&large, None, at(0))[0].1.contains("at most 1\u{202f}200\u{202f}000 messages"));
     assert!(lines(&of_growth(&used())).contains("Keys will land in other partitions"));
     assert_eq!(of_growth(&Usage { messages: Some(0), ..Usage::default() }), []);
 }

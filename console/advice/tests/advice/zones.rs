@@ -12,7 +12,7 @@ use ottla_advice::{ClusterFacts, inspect_cluster};
 use ottla_vocabulary::{Duration, NodeId};
 use serde_json::json;
 
-use crate::seen;
+use crate::{known, seen, value};
 
 const MIB: f32 = 1_048_576.0;
 
@@ -30,8 +30,8 @@ impl Cluster {
     /// Takes a letter for the rack of each broker, or `-` for none.
     fn new(racks: &str) -> Cluster {
         let broker = |rack: char| Broker { is_fenced: false, rack: (rack != '-').then(|| rack.to_string()) };
-        let brokers = Some(seen((0..).map(NodeId).zip(racks.chars().map(broker)).collect()));
-        let facts = ClusterFacts { brokers, topics: Some(seen(BTreeMap::new())), ..ClusterFacts::default() };
+        let brokers = known((0..).map(NodeId).zip(racks.chars().map(broker)).collect());
+        let facts = ClusterFacts { brokers, topics: known(BTreeMap::new()), ..ClusterFacts::default() };
         let settings = Some(BrokerSettings { window: Duration::from_millis(250), ..BrokerSettings::default() });
         Cluster { facts, replicas: BTreeMap::new(), settings, price: None }
     }
@@ -59,7 +59,7 @@ impl Cluster {
     }
 
     fn topics(&mut self) -> &mut BTreeMap<String, Topic> {
-        &mut self.facts.topics.as_mut().unwrap().value
+        value(&mut self.facts.topics)
     }
 
     fn estimate(&self) -> Estimate {
@@ -107,7 +107,7 @@ fn a_gib_that_is_produced_to_three_zones_costs_five_cents_and_a_third() {
 fn the_names_of_the_zones_choose_the_price_unless_it_is_given() {
     let named = |zones: &str| {
         let mut cluster = Cluster::new("abc").with("orders", SPREAD, 16.0, &[]);
-        let brokers = cluster.facts.brokers.as_mut().unwrap().value.values_mut();
+        let brokers = value(&mut cluster.facts.brokers).values_mut();
         brokers.zip(zones.split(' ').cycle()).for_each(|(broker, zone)| broker.rack = Some(zone.to_owned()));
         cluster
     };

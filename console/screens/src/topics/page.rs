@@ -55,7 +55,7 @@ pub(super) struct TopicPage {
 struct ReaderRow {
     group: String,
     has_members: bool,
-    messages: Exact,
+    messages: Option<Exact>,
     seconds_behind: Option<f64>,
     direction: Direction,
 }
@@ -98,7 +98,7 @@ pub(super) async fn page(call: &Call, name: &str) -> Result<Reply, Problem> {
     let topic = view.topic(name)?;
     let usage = logs::usage(call, &view, topic, PAGE_WAIT).await;
     let mut facts = view.facts();
-    if let Some(topics) = &mut facts.topics {
+    if let ottla_advice::Observed::Known(topics) = &mut facts.topics {
         topics.value.retain(|other, _| other == name);
     }
     let (headline, report) = inspect_topic(&facts, &usage, now());
@@ -173,7 +173,7 @@ fn readers(view: &View, topic: &Topic) -> Vec<ReaderRow> {
     let rows = readers.into_iter().take(READERS_MAX).map(|(group, reading)| ReaderRow {
         group: group.id.to_string(),
         has_members: group.has_members(),
-        messages: reading.lag.messages.into(),
+        messages: reading.lag.messages.map(Exact::from),
         seconds_behind: reading.lag.time.map(|time| time.as_secs_f64()),
         direction: reading.lag.direction,
     });
