@@ -124,6 +124,11 @@ export function Head<Row>({ columns, sorting: { sort, setSort }, isTight, select
   );
 }
 
+/** Gives a cell that is too narrow for its text a tooltip with all of it. */
+function showIfCut({ currentTarget: cell }: { currentTarget: HTMLElement }) {
+  cell.title = cell.clientWidth < cell.scrollWidth ? (cell.textContent ?? "") : "";
+}
+
 interface TableRowProps<Row> extends RowsProps<Row> {
   row: Row;
   /** In a windowed table: the row's place among all rows, and whether Tab reaches its link. */
@@ -171,7 +176,12 @@ export function TableRow<Row>({
         </td>
       )}
       {columns.map((column, index) => (
-        <td key={column.id} data-align={column.align} data-label={column.hideHeader ? undefined : column.header}>
+        <td
+          key={column.id}
+          data-align={column.align}
+          data-label={column.hideHeader ? undefined : column.header}
+          onPointerEnter={showIfCut}
+        >
           {index === 0 && address ? (
             <Link to={address} className="row-link" tabIndex={isTabStop === false ? -1 : undefined}>
               {column.cell(row)}

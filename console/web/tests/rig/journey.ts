@@ -129,6 +129,7 @@ export class Journey {
       const result = await body();
       if (this.figure) report({ [this.figure]: performance.now() - began });
       expect(await violations(this.page), "accessibility").toEqual([]);
+      expect(await cutFigures(this.page), "figures that have lost digits or their unit").toEqual([]);
       this.check();
       return result;
     });
@@ -166,6 +167,15 @@ export class Journey {
     expect(this.clicks, "clicks").toBeLessThanOrEqual(this.clicksMax);
     expect(this.presses, "presses").toBeLessThanOrEqual(this.pressesMax);
   }
+}
+
+/** Returns the figures that are wider than their cells. */
+function cutFigures(page: Page): Promise<string[]> {
+  return page
+    .locator("td[data-align=end]")
+    .evaluateAll((cells) =>
+      cells.filter((cell) => cell.clientWidth < cell.scrollWidth).map((cell) => cell.textContent ?? ""),
+    );
 }
 
 /** Returns the page's violations of WCAG 2.2 AA. Evaluating axe's source needs no exception in the page's CSP. */
