@@ -42,6 +42,9 @@ pub struct Status {
     pub generation: i32,
     /// The connector's version; absent before Kafka 4.1.
     pub version: Option<String>,
+    /// True if the trace is the native worker's. One that a Java plugin has left in the topic may quote a secret.
+    #[serde(default, rename = "native_trace", skip_serializing_if = "std::ops::Not::not")]
+    pub is_native: bool,
 }
 
 /// The state and the trace of each job of one worker.
@@ -74,13 +77,15 @@ impl Statuses {
     pub fn plan(&self, reports: &Reports, configs: &Configs, author: Author<'_>) -> Vec<Entry> {
         let write = |job: &Job, state: State, trace: &Option<String>| {
             let (worker_id, version) = (author.worker_id.to_owned(), Some(author.version.to_owned()));
-            let status = Status { state, trace: trace.clone(), worker_id, generation: author.generation, version };
+            let (generation, is_native) = (author.generation, trace.is_some());
+            let status = Status { state, trace: trace.clone(), worker_id, generation, version, is_native };
             Entry { key: job_key(job).into(), value: Some(serde_json::to_vec(&status).expect("a status is JSON")) }
         };
         let is_ours = |stored: &Status| stored.worker_id == author.worker_id;
         let mut entries = Vec::new();
         for (job, (state, trace)) in reports.iter().filter(|(job, _)| configs.job(job).is_some()) {
-            if !self.jobs.get(job).is_some_and(|old| is_ours(old) && old.state == *state && old.trace == *trace) {
+            let is_same = |old: &Status| old.state == *state && old.trace == *trace && old.is_native == trace.is_some();
+            if !self.jobs.get(job).is_some_and(|old| is_ours(old) && is_same(old)) {
                 entries.push(write(job, *state, trace));
             }
         }

@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_client::traffic::Traffic;
 use ottla_client::{ClientError, ErrorCode};
+use ottla_mirroring::concealment::Concealment;
 use ottla_vocabulary::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -62,6 +63,7 @@ pub(crate) struct Failure {
 
 #[derive(Debug, Default)]
 struct State {
+    concealment: Concealment,
     /// The current failures by subject.
     failures: BTreeMap<String, Ongoing>,
     /// The notes of a migration by subject.
@@ -125,6 +127,11 @@ impl Report {
         self.problem.subscribe()
     }
 
+    /// Sets the secrets to keep out of problems, and so out of the log, the status and the summary of a migration.
+    pub fn conceal(&self, concealment: Concealment) {
+        self.state.lock().concealment = concealment;
+    }
+
     /// Returns the topics that records were written to.
     pub fn topics(&self) -> BTreeSet<String> {
         self.state.lock().topics.clone()
@@ -158,6 +165,7 @@ impl Report {
     /// Records a failure. The subject distinguishes it from other failures at the same time.
     pub(crate) fn fail(&self, subject: &str, failure: Failure) {
         let mut state = self.state.lock();
+        let failure = Failure { text: state.concealment.apply(&failure.text), ..failure };
         let first = || Ongoing { since: Instant::now(), text: String::new(), is_problem: false };
         let ongoing = state.failures.entry(subject.to_owned()).or_insert_with(first);
         let is_problem = ongoing.is_problem || failure.grace <= ongoing.since.elapsed();

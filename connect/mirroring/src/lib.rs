@@ -6,6 +6,7 @@
 //! | [`filter`], [`policy`], [`topics`], [`acls`] | which topics are mirrored, under which names, with which configuration and ACLs |
 //! | [`batches`], [`copier`] | the way of a batch from the source to the target |
 //! | [`progress`], [`offsets`], [`recovery`] | continuing after a restart without losing or repeating a record |
+//! | [`concealment`] | keeping secrets out of errors |
 //! | [`missed`], [`audit`] | the records and tombstones that the source has deleted before they were copied |
 //! | [`runs`], [`translation`], [`sharing`], [`formats`] | translating the offsets of groups |
 //! | [`identical`] | keeping the offsets of the source, and the cut-over |
@@ -17,6 +18,7 @@ pub mod arrival;
 pub mod audit;
 pub mod batches;
 pub mod client;
+pub mod concealment;
 pub mod copier;
 pub mod failback;
 pub mod filter;

@@ -20,7 +20,7 @@ use crate::missed::Missed;
 use crate::policy::Policy;
 pub use definitions::{DEFINITIONS, Definition};
 pub use migration::{FENCE, KAFKA_USERS, MIGRATION, PUBLISHED, is_migration};
-pub use support::{is_of_other_client, is_unknown, unsupported};
+pub use support::{is_of_other_client, is_plain, is_unknown, unsupported};
 
 /// The configuration of a worker, a connector, a task or a client.
 pub type Config = BTreeMap<String, String>;
@@ -249,21 +249,6 @@ pub fn codec(producer: &Config) -> Result<Option<Codec>, SettingError> {
     let message = format!("must be none, gzip, snappy, lz4 or zstd; got \"{name}\"");
     let codec = Codec::ALL.into_iter().find(|codec| codec.name() == name.trim());
     codec.map(Some).ok_or_else(|| SettingError::new("compression.type", message))
-}
-
-/// Replaces the values that an error message quotes with the placeholders that they come from, because they may be secret.
-pub fn conceal(message: &str, written: &Config, resolved: &Config) -> String {
-    let mut message = message.to_owned();
-    for (key, placeholder) in written {
-        let Some(value) = resolved.get(key).filter(|value| *value != placeholder) else { continue };
-        let upper_case = value.trim().to_ascii_uppercase();
-        for form in [value.as_str(), value.trim(), upper_case.as_str()].into_iter().chain(list(value)) {
-            for quoted in [format!("\"{form}\""), format!("{form:?}")] {
-                message = message.replace(&quoted, &format!("\"{placeholder}\""));
-            }
-        }
-    }
-    message
 }
 
 /// Splits a value of Kafka's type `LIST`.

@@ -10,6 +10,13 @@ pub const START_LIST_FILE: &str = "start-list.json";
 /// The variable in which the launcher gives Java's MirrorMaker the replication factor that takes the place of -1.
 pub const REPLICAS_VARIABLE: &str = "OTTLA_REPLICATION_FACTOR";
 
+/// The field, and its value, with which the native worker marks its own traces and refusals. No plugin of Apache's worker can add a
+/// field to a status or to an error.
+pub const ORIGIN: (&str, &str) = ("origin", "ottla");
+
+/// The field of `GET /` that is true if the native worker runs for a KafkaMirrorMaker2, whose operator undoes changes.
+pub const MANAGED: &str = "managed";
+
 /// Keys that are honored with any valid value.
 const HONORED: [&str; 10] = [
     "group.id",

@@ -10,7 +10,7 @@ use ottla_config::providers::Providers;
 use ottla_coordination::Config;
 use ottla_http::program;
 use ottla_mirror::{Endpoint, read_endpoint, replication_factor};
-use ottla_mirroring::settings::conceal;
+use ottla_mirroring::concealment::Concealment;
 use ottla_mirroring::worker::START_LIST_FILE;
 
 use crate::internal_topic::Log;
@@ -65,5 +65,6 @@ fn ask_brokers<T>(file: &Path, ask: impl AsyncFnOnce(&mut Admin, &Endpoint, &Con
         runtime.block_on(async { tokio::time::timeout(DELAY_MAX, asking).await.context("wait for the brokers")? });
     // Do not wait for a name lookup that hangs.
     runtime.shutdown_background();
-    result.map_err(|error| anyhow!(conceal(&format!("{error:#}"), &to_config(&written), &config)))
+    let concealment = Concealment::default().with(&to_config(&written), &config);
+    result.map_err(|error| anyhow!(concealment.apply(&format!("{error:#}"))))
 }

@@ -59,10 +59,11 @@ impl Activity {
     }
 
     /// Repeats an access to an internal topic until it succeeds. Meanwhile the job has a problem.
-    async fn persist<Attempt: Future<Output = Result<()>>>(&self, attempt: impl Fn() -> Attempt) {
+    async fn persist<Attempt: Future<Output = Result<()>>>(&self, worker: &Worker, attempt: impl Fn() -> Attempt) {
         let mut backoff = Backoff::new();
         while let Err(error) = attempt().await {
             let problem = format!("{error:#}; check the brokers and the permissions of the worker's user");
+            let problem = worker.properties.concealment.apply(&problem);
             tracing::warn!("{problem}");
             self.storage.lock().problem = Some(problem);
             backoff.wait().await;
@@ -84,12 +85,13 @@ pub(crate) async fn run(
         let class = config.get("connector.class").map_or("", String::as_str);
         let kind = Kind::of_class(class).ok_or_else(|| unknown_class(class))?;
         let resolved = worker.properties.resolve(&config).await.map_err(|errors| errors.to_string())?;
-        let used = resolved.clone();
+        let concealment = worker.properties.concealment_of(&config, &resolved);
+        activity.report.conceal(concealment.clone());
         let result = match job.task {
-            None => run_connector(&worker, (&job, version), (kind, &config, used), &activity, &mut running).await,
-            Some(_) => run_task(&worker, &job, (kind, used), (&activity, &orders), &mut running).await,
+            None => run_connector(&worker, (&job, version), (kind, &config, resolved), &activity, &mut running).await,
+            Some(_) => run_task(&worker, &job, (kind, resolved), (&activity, &orders), &mut running).await,
         };
-        result.map_err(|trace| worker.properties.conceal(&trace, &config, &resolved))
+        result.map_err(|trace| concealment.apply(&trace))
     });
     let grace = if job.task.is_some() { worker.properties.settings.stop_timeout } else { Duration::ZERO };
     let overdue = async {
@@ -140,7 +142,7 @@ async fn run_connector(
                 let entries = worker.configs.state.borrow().plan_tasks(&job.connector, version, &tasks);
                 worker.configs.apply(entries).await
             };
-            activity.persist(write).await;
+            activity.persist(worker, write).await;
         }
         std::future::pending().await
     };
@@ -158,7 +160,7 @@ async fn run_task(
     running: &mut Running,
 ) -> Result<(), String> {
     tokio::select! {
-        () = activity.persist(|| worker.offsets.read_to_end()) => {}
+        () = activity.persist(worker, || worker.offsets.read_to_end()) => {}
         () = wait_for(orders, Order::Stop) => return Ok(()),
     }
     let as_json = |(partition, offset)| (Value::Object(partition), Value::Object(offset));
@@ -204,7 +206,10 @@ async fn store(worker: &Worker, job: &Job, commit: Commit, activity: &Activity) 
 async fn outcome(running: &mut Running) -> Result<(), String> {
     match running.join_next().await.expect("the job has been spawned") {
         Ok(result) => result.map_err(|error| error.to_string()),
-        Err(panic) => Err(format!("internal error: {panic}; restart the connector, and report this as a bug")),
+        // The message of a panic could quote anything.
+        Err(_) => {
+            Err("internal error; restart the connector, and report this as a bug with the worker's log".to_owned())
+        }
     }
 }
 

@@ -208,6 +208,7 @@ fn on_error(worker: &Worker, error: &anyhow::Error, reminder: &mut Reminder) {
         ),
         _ => format!("waiting for the coordinator of the group {group_id}: {error:#}"),
     };
+    let trouble = worker.properties.concealment.apply(&trouble);
     reminder.warn(&trouble);
     worker.group.send_modify(|group| group.trouble = Some(trouble));
 }

@@ -11,7 +11,8 @@ use ottla_coordination::settings::WorkerSettings;
 use ottla_http::program;
 use ottla_mirror::{Endpoint, read_endpoint};
 use ottla_mirroring::client::{self, FOREIGN_HANDLER, JAVA_ONLY, OTHER_CLIENT, Role, UNKNOWN};
-use ottla_mirroring::settings::{conceal, list};
+use ottla_mirroring::concealment::Concealment;
+use ottla_mirroring::settings::list;
 use ottla_mirroring::worker::unsupported;
 
 /// The settings that a connector inherits from its worker.
@@ -22,8 +23,8 @@ const CONVERTERS: [&str; 3] = ["key.converter", "value.converter", "header.conve
 pub(crate) struct WorkerProperties {
     /// All properties, with placeholders resolved.
     pub(crate) all: Config,
-    /// The same with their placeholders.
-    written: Config,
+    /// The parts of them that no error may quote.
+    pub(crate) concealment: Concealment,
     pub(crate) settings: WorkerSettings,
     /// The cluster that holds the group and the internal topics.
     pub(crate) endpoint: Endpoint,
@@ -49,16 +50,23 @@ impl WorkerProperties {
         let text = ottla_text::read_properties(path, ottla_text::FILE_BYTES_MAX);
         let text = text.with_context(|| format!("read {}", path.display()))?;
         let (all, written) = (to_config(&file), to_config(&Properties::parse(&text)?));
-        let invalid = |why: &str| anyhow!(conceal(why, &written, &all));
+        let concealment = Concealment::default().with(&written, &all);
+        let invalid = |why: &str| anyhow!(concealment.apply(why));
         let settings = WorkerSettings::read(&file).map_err(|why| invalid(&why))?;
         let client_id = all.get("client.id").cloned().unwrap_or_else(|| format!("connect-{}", settings.group_id));
         let endpoint = read_endpoint(&all, &client_id).map_err(|why| invalid(&why.to_string()))?;
-        Ok(WorkerProperties { all, written, settings, endpoint, path: path.to_owned() })
+        Ok(WorkerProperties { all, concealment, settings, endpoint, path: path.to_owned() })
     }
 
-    /// Removes the values of placeholders from an error about a connector, which also uses settings of its worker.
-    pub(crate) fn conceal(&self, message: &str, written: &Config, resolved: &Config) -> String {
-        conceal(&conceal(message, written, resolved), &self.written, &self.all)
+    /// Returns the filter for errors about a connector, which also uses settings of its worker.
+    pub(crate) fn concealment_of(&self, written: &Config, resolved: &Config) -> Concealment {
+        self.concealment.clone().with(written, resolved)
+    }
+
+    /// Returns true if an operator has written the file. It always declares this provider, and starts a native worker only for a
+    /// mirror's resource.
+    pub(crate) fn is_managed(&self) -> bool {
+        self.all.contains_key("config.providers.strimzienv.class")
     }
 
     /// Resolves the placeholders of a connector or a task with the worker's providers, and adds inherited settings.

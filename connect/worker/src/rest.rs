@@ -19,6 +19,7 @@ use ottla_coordination::Job;
 use ottla_coordination::configs::{TargetState, write_log_level};
 use ottla_coordination::settings::WorkerSettings;
 use ottla_http::{Limits, Request, Response, Server, StatusCode, Stop};
+use ottla_mirroring::worker::MANAGED;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::Semaphore;
@@ -100,7 +101,7 @@ pub(crate) fn server() -> Server {
 async fn respond(api: Arc<Api>, request: Request) -> Response {
     let timed_out = || Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, "Request timed out");
     let is_change = !request.method.is_safe();
-    let changes = Arc::clone(&api.changes);
+    let (changes, worker) = (Arc::clone(&api.changes), api.worker.get().cloned());
     let handling = async move {
         let routing = Box::pin(async { route(&api, &Call::new(request)?).await });
         tokio::time::timeout(REQUEST_TIME_MAX, routing).await.unwrap_or_else(|_| Err(timed_out()))
@@ -114,7 +115,7 @@ async fn respond(api: Arc<Api>, request: Request) -> Response {
     } else {
         Err(timed_out())
     };
-    answer.unwrap_or_else(Refusal::into_response)
+    answer.unwrap_or_else(|refusal| refusal.into_response(worker.as_ref().map(|one| &one.properties.concealment)))
 }
 
 async fn route(api: &Api, call: &Call) -> Answer {
@@ -134,7 +135,12 @@ async fn route(api: &Api, call: &Call) -> Answer {
             plugins::validate(started(api)?, name, call).await
         }
         ("GET", []) => {
-            ok(&json!({ "version": crate::VERSION, "commit": "ottla", "kafka_cluster_id": started(api)?.cluster_id }))
+            let Worker { cluster_id, properties, .. } = started(api)?;
+            let mut about = json!({ "version": crate::VERSION, "commit": "ottla", "kafka_cluster_id": cluster_id });
+            if properties.is_managed() {
+                about[MANAGED] = true.into();
+            }
+            ok(&about)
         }
         (_, ["connectors", rest @ ..]) => route_connectors(started(api)?, method, rest, call).await,
         (_, [] | ["health" | "connector-plugins"] | ["admin", "loggers"] | ["admin", "loggers", _])

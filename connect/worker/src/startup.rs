@@ -57,8 +57,9 @@ pub(crate) async fn open(properties: &WorkerProperties, api: &Api) -> Result<Top
     loop {
         match try_open(properties).await {
             Ok(topics) => return Ok(topics),
-            Err(Failure::Fatal(why)) => return Err(anyhow!(why)),
+            Err(Failure::Fatal(why)) => return Err(anyhow!(properties.concealment.apply(&why))),
             Err(Failure::Retry(why)) => {
+                let why = properties.concealment.apply(&why);
                 reminder.warn(&why);
                 api.wait_for(why);
             }

@@ -218,7 +218,9 @@ impl Transcript {
             Value::String(text) => text.replace(&self.name, "NAME").into(),
             Value::Array(items) => items.iter().map(|item| self.generalize(item)).collect(),
             Value::Object(fields) => {
-                Value::Object(fields.iter().filter(|(key, _)| !CURSOR.contains(&key.as_str())).map(field).collect())
+                // Only the native worker marks its errors as its own.
+                let is_shared = |(key, _): &(&String, &Value)| !CURSOR.contains(&key.as_str()) && *key != "origin";
+                Value::Object(fields.iter().filter(is_shared).map(field).collect())
             }
             other => other.clone(),
         }

@@ -287,7 +287,7 @@ impl Registry {
                     format!("HTTP status {status}; check user.info and that user's rights")
                 }
                 // Other responses are not quoted, because they may repeat the credentials.
-                Ok((409 | 422, answer)) => answer["message"].to_string().chars().take(500).collect(),
+                Ok((409 | 422, answer)) => self.without_login(answer["message"].as_str().unwrap_or_default()),
                 Ok((status, _)) => format!("HTTP status {status}"),
                 Err(why) => why,
             };
@@ -306,6 +306,16 @@ impl Registry {
         let (head, body) = self.client.send(request).await.map_err(|error| format!("{error:#}"))?.into_parts();
         let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await.map_err(|error| error.to_string())?;
         Ok((head.status.as_u16(), serde_json::from_slice(&body.to_bytes()).unwrap_or_default()))
+    }
+
+    /// Returns the start of a registry's objection, unless it repeats the credentials.
+    fn without_login(&self, message: &str) -> String {
+        let encoded = self.authorization.as_ref().and_then(|header| header.reveal().strip_prefix("Basic "));
+        let login = encoded.and_then(|encoded| String::from_utf8(STANDARD.decode(encoded).ok()?).ok());
+        match encoded.into_iter().chain(login.as_deref()).any(|secret| message.contains(secret)) {
+            true => "its answer is hidden, because it repeats the credentials".to_owned(),
+            false => json!(message).to_string().chars().take(500).collect(),
+        }
     }
 
     fn failure(&self, method: &str, path: &str, why: &str) -> String {

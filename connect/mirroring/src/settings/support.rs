@@ -52,6 +52,12 @@ const CLIENT_PREFIXES: [&str; 12] = [
     "admin.",
 ];
 
+/// The keys of a client that say where and how it connects, and hold no credentials.
+const PLAIN_OF_CLIENTS: &str = "bootstrap.servers security.protocol sasl.mechanism sasl.login.callback.handler.class \
+    sasl.client.callback.handler.class ssl.protocol ssl.enabled.protocols ssl.endpoint.identification.algorithm \
+    ssl.keystore.type ssl.truststore.type client.rack acks compression.type isolation.level auto.offset.reset \
+    group.id config.storage.topic offset.storage.topic status.storage.topic";
+
 const FOREIGN_CLASS: &str = "names a Java class that the native mirror does not have";
 
 /// Returns the first setting of a connector that the native mirror cannot honor. Placeholders may be unresolved.
@@ -67,6 +73,16 @@ pub fn is_unknown(key: &str, value: &str) -> bool {
 /// Returns whether a connector's setting is one of librdkafka or rpk.
 pub fn is_of_other_client(key: &str, value: &str) -> bool {
     judge(key, value.trim()).is_some_and(|why| why == client::OTHER_CLIENT)
+}
+
+/// Returns true if a key is one of the mirror or of a connector's Kafka client, and is not meant for a secret.
+pub fn is_plain(key: &str) -> bool {
+    // A private key may have been pasted along with the certificates.
+    let is_own = DEFINITIONS.iter().any(|one| one.name == key && one.value_type != "PASSWORD");
+    let prefixes = ["source.cluster.", "target.cluster."].iter().chain(&CLIENT_PREFIXES);
+    let mut of_client = prefixes.filter_map(|prefix| key.strip_prefix(prefix));
+    (is_own && !key.ends_with(".certificates"))
+        || of_client.any(|key| PLAIN_OF_CLIENTS.split(' ').any(|plain| plain == key))
 }
 
 pub(super) fn all_unsupported(config: &Config) -> impl Iterator<Item = SettingError> {

@@ -2,6 +2,8 @@
 
 use ottla_http::header::CONTENT_TYPE;
 use ottla_http::{Bytes, Method, Request, Response, StatusCode};
+use ottla_mirroring::concealment::Concealment;
+use ottla_mirroring::worker::ORIGIN;
 use serde_json::{Value, json};
 
 use crate::worker::NotLeader;
@@ -83,8 +85,14 @@ impl Refusal {
         Refusal::not_found(format!("Connector {name} not found"))
     }
 
-    pub(super) fn into_response(self) -> Response {
-        json_response(self.status, &json!({ "error_code": self.status.as_u16(), "message": self.message }))
+    /// Returns the response. An error of the worker's own client may quote its settings.
+    pub(super) fn into_response(self, of_worker: Option<&Concealment>) -> Response {
+        let is_of_client = self.status == StatusCode::INTERNAL_SERVER_ERROR;
+        let message = of_worker.filter(|_| is_of_client).map(|one| one.apply(&self.message)).unwrap_or(self.message);
+        json_response(
+            self.status,
+            &json!({ "error_code": self.status.as_u16(), "message": message, ORIGIN.0: ORIGIN.1 }),
+        )
     }
 }
 

@@ -137,9 +137,8 @@ fn read_values(object: &Value) -> Result<BTreeMap<String, Option<String>>, Refus
         Value::Null => Ok((key.clone(), None)),
         Value::String(text) => Ok((key.clone(), Some(text.clone()))),
         Value::Bool(_) | Value::Number(_) => Ok((key.clone(), Some(value.to_string()))),
-        Value::Array(_) | Value::Object(_) => {
-            Err(Refusal::bad_request(format!("{key}: must be a string (got {value})")))
-        }
+        Value::Array(_) => Err(Refusal::bad_request(format!("{key}: must be a string (got an array)"))),
+        Value::Object(_) => Err(Refusal::bad_request(format!("{key}: must be a string (got an object)"))),
     };
     object.iter().map(scalar).collect()
 }

@@ -6,6 +6,7 @@ use ottla_coordination::Job;
 use ottla_coordination::configs::{Restart, TargetState, write_restart, write_target_state, write_tasks};
 use ottla_coordination::statuses::{State, Status};
 use ottla_http::StatusCode;
+use ottla_mirroring::worker::ORIGIN;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
@@ -108,6 +109,9 @@ fn describe(job: &Job, status: &Status) -> Value {
     }
     if let Some(trace) = &status.trace {
         state["trace"] = json!(trace);
+    }
+    if status.is_native {
+        state[ORIGIN.0] = json!(ORIGIN.1);
     }
     state
 }

@@ -107,8 +107,9 @@ async fn inspect(worker: &Worker, config: &Config) -> Result<(Kind, Errors), Ref
     }
     match worker.properties.resolve(config).await {
         Ok(resolved) => {
+            let concealment = worker.properties.concealment_of(config, &resolved);
             for error in ottla_mirroring::validate(kind, &resolved) {
-                add(&error.key, worker.properties.conceal(&error.to_string(), config, &resolved));
+                add(&error.key, concealment.apply(&error.to_string()));
             }
         }
         Err(unresolved) => unresolved.0.iter().for_each(|one| add(&one.key, one.to_string())),
