@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
-use ottla_administration::connectors::{Call, RestApi, trace_summary};
+use ottla_administration::connectors::{Call, READ_MAX, RestApi, instances, trace_summary};
 use serde_json::{Value, json};
 
 use self::definition::{Definition, Edits};
@@ -33,6 +33,9 @@ pub(crate) const EXAMPLES: Examples = &[
 pub(crate) struct Arguments {
     #[command(subcommand)]
     action: Option<Action>,
+    /// Change a connector although the operator will undo the change.
+    #[arg(long, global = true)]
+    force: bool,
     #[command(flatten)]
     connect: ConnectOptions,
     #[command(flatten)]
@@ -133,6 +136,7 @@ struct Workers<'s> {
     state: &'s Path,
     api: RestApi,
     output: Output,
+    force: bool,
 }
 
 /// Runs a subcommand.
@@ -140,10 +144,10 @@ struct Workers<'s> {
 /// # Errors
 /// If no workers are known, or they refuse.
 pub(crate) fn run(state: &Path, arguments: Arguments) -> Result<()> {
-    let Arguments { action, connect, target, output } = arguments;
+    let Arguments { action, force, connect, target, output } = arguments;
     let action = action.unwrap_or(Action::List);
     let done = clusters::runtime()?.block_on(async {
-        let workers = Workers { state, api: connect.client(state, &target)?, output };
+        let workers = Workers { state, api: connect.client(state, &target)?.reading_within(READ_MAX), output, force };
         Box::pin(workers.act(&action)).await
     });
     done.map_err(|error| with_hint(error, "--connect"))
@@ -190,14 +194,14 @@ impl Workers<'_> {
     }
 
     async fn list(&self) -> Result<()> {
-        let mut all = Vec::from_iter(self.api.connectors().await.context("cannot list the connectors")?);
+        let mut all = Vec::from_iter(Box::pin(self.api.survey()).await.context("cannot list the connectors")?);
         all.sort_by(|one, other| one.0.cmp(&other.0));
         let rows = all.iter().map(|(name, connector)| {
             let status = &connector["status"];
-            let tasks = items(&status["tasks"]);
-            let failed = tasks.iter().filter(|task| task["state"] == "FAILED").count();
+            let tasks = status["tasks"].as_array();
+            let failed = tasks.map(|tasks| tasks.iter().filter(|task| task["state"] == "FAILED").count());
             let class = &connector["info"]["config"]["connector.class"];
-            json!([name, status["type"], status["connector"]["state"], tasks.len(), failed, class])
+            json!([name, status["type"], status["connector"]["state"], tasks.map(Vec::len), failed, class])
         });
         self.output
             .table(&Table::new("connector type state tasks failed-tasks class", rows), "there are no connectors");
@@ -205,8 +209,9 @@ impl Workers<'_> {
     }
 
     async fn describe(&self, name: &str, with_traces: bool) -> Result<()> {
+        self.api.require_health().await.with_context(|| format!("{name}: cannot {}", Call::Status))?;
         let status = self.call(name, &Call::Status).await?;
-        let instances: Vec<&Value> = std::iter::once(&status["connector"]).chain(items(&status["tasks"])).collect();
+        let instances = Vec::from_iter(instances(&status));
         let is_inline = with_traces && self.output.is_json();
         let rows = instances.iter().map(|one| {
             let error = one["trace"].as_str().map(|all| if is_inline { all.to_owned() } else { trace_summary(all) });
@@ -260,7 +265,7 @@ impl Workers<'_> {
 
     async fn delete(&self, options: &Delete) -> Result<()> {
         let name = &options.connector.name;
-        let is_owned = owners::note_connector_deletion(self.state, self.api.url(), name);
+        let is_owned = Box::pin(owners::note_connector_deletion(self.state, &self.api, name)).await;
         if is_owned && !options.yes && confirm(&format!("Delete connector {name}?"))? == Some(false) {
             bail!("connector {name} was not deleted");
         }
@@ -276,11 +281,11 @@ impl Workers<'_> {
 
     /// Makes a change, and reports it. The response is not shown, because it repeats the passwords.
     async fn change(&self, name: &str, call: &Call, result: &str) -> Result<()> {
+        if !matches!(call, Call::Restart { .. } | Call::RestartTask(_)) {
+            Box::pin(owners::check_connector_change(self.state, &self.api, name, self.force)).await?;
+        }
         self.call(name, call).await?;
         self.output.done(&format!("{result} connector {name}"), &json!({"connector": name, "result": result}));
-        if !matches!(call, Call::Restart { .. } | Call::RestartTask(_)) {
-            owners::note_connector_change(self.state, self.api.url(), name);
-        }
         Ok(())
     }
 

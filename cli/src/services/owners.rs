@@ -1,9 +1,11 @@
-//! Notes for changes that the operator of `ottla up` will undo, because a resource defines the subject or the connector.
+//! Finds the changes that the operator will undo, because a resource defines the subject or the connector.
 //!
-//! Registries and workers do not know of resources, so there are no notes for those that run elsewhere.
+//! Only the resources of `ottla up` can be read here. Of the servers that run elsewhere, only a mirror's workers show their owner.
 
 use std::path::Path;
 
+use anyhow::{Result, ensure};
+use ottla_administration::connectors::RestApi;
 use ottla_administration::rest::split_url;
 use ottla_connect_plan::validate::USE_CONNECTOR_RESOURCES;
 use ottla_crds::Kind;
@@ -43,26 +45,31 @@ pub(crate) fn note_level(state: &Path, url: &str, subject: &str) {
     }
 }
 
-/// Prints a note if the operator will undo a change to the configuration or the state of a connector.
-pub(crate) fn note_connector_change(state: &Path, url: &str, name: &str) {
-    match ownership(&running(state).unwrap_or_default(), url, name) {
-        Ownership::Free => {}
-        Ownership::Defined(owner) => {
-            note(&format!(
-                "the {owner} defines this connector, so the operator reverts this change; edit the manifests"
-            ));
-        }
-        Ownership::Unwanted => {
-            note(&format!("{name} has no KafkaConnector, so the operator deletes it; define one in the manifests"));
-        }
-    }
+/// Refuses a change to the configuration or the state of a connector that the operator will undo, unless it is forced.
+pub(crate) async fn check_connector_change(state: &Path, api: &RestApi, name: &str, is_forced: bool) -> Result<()> {
+    let why = match find_ownership(state, api, name).await {
+        Ownership::Free => return Ok(()),
+        Ownership::Defined(owner) => format!("the {owner} defines this connector, so the operator reverts this change"),
+        Ownership::Unwanted => format!("{name} has no KafkaConnector, so the operator deletes it"),
+    };
+    ensure!(is_forced, "{why}\nhint: make the change in the manifests, or add --force");
+    note(&why);
+    Ok(())
 }
 
 /// Prints a note if a resource defines a connector, and returns whether one does.
-pub(crate) fn note_connector_deletion(state: &Path, url: &str, name: &str) -> bool {
-    let Ownership::Defined(owner) = ownership(&running(state).unwrap_or_default(), url, name) else { return false };
+pub(crate) async fn note_connector_deletion(state: &Path, api: &RestApi, name: &str) -> bool {
+    let Ownership::Defined(owner) = find_ownership(state, api, name).await else { return false };
     note(&format!("the {owner} defines this connector, and the operator recreates it if it is deleted"));
     true
+}
+
+async fn find_ownership(state: &Path, api: &RestApi, name: &str) -> Ownership {
+    let view = running(state).unwrap_or_default();
+    if serving(&view.workers, api.url()).is_none() && api.is_of_mirror(name).await {
+        return Ownership::Defined("workers' KafkaMirrorMaker2".to_owned());
+    }
+    ownership(&view, api.url(), name)
 }
 
 fn note(text: &str) {

@@ -1,22 +1,16 @@
 //! Sentences about a schema registry: its subjects, their compatibility levels, and why a schema cannot be registered.
 
-use crate::words;
+use ottla_vocabulary::Timestamp;
+
+use crate::connectors::Outage;
+use crate::{Finding, words};
 
 /// The compatibility levels, by the registry's names.
 pub const LEVELS: [&str; 7] =
     ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
 
-/// The result of a compatibility check, in words.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Explanation {
-    /// The verdict in one sentence.
-    pub summary: String,
-    /// The reasons why the schema is refused.
-    pub objections: Vec<Objection>,
-}
-
 /// One reason why a schema is refused.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Objection {
     /// The registry's description.
     pub text: String,
@@ -26,21 +20,20 @@ pub struct Objection {
     pub rule: Option<String>,
 }
 
-/// Returns the opening sentence of the list. `None` stands for a cluster without a registry.
-pub fn summary(subjects: Option<usize>) -> String {
-    match subjects {
-        None => "This cluster has no schema registry.".to_owned(),
-        Some(0) => "The registry has no subjects yet.".to_owned(),
-        Some(count) => format!("The registry has {}.", words::count(count, "subject")),
-    }
+/// Returns the finding about a registry that could not be read.
+pub fn inspect(outage: &Outage, as_of: Timestamp) -> Finding {
+    let what = if outage.is_silent { "does not answer" } else { "answers with an error" };
+    outage.finding(
+        format!("The schema registry {what}."),
+        "Clients fail on schemas that they have not seen yet.",
+        as_of,
+    )
 }
 
-/// Returns the opening sentence of a subject.
-pub fn subject_summary(subject: &str, versions: usize) -> String {
-    match versions {
-        0 => format!("{subject} has no version yet."),
-        _ => format!("{subject} has {}.", words::count(versions, "version")),
-    }
+/// Returns the opening sentence of the list. `sees_all` is false if the visitor's rights may hide subjects.
+pub fn summary(subjects: usize, sees_all: bool) -> String {
+    let count = if subjects == 0 { "no subjects".to_owned() } else { words::count(subjects, "subject") };
+    format!("The registry has {count}{}.", if sees_all { "" } else { " that you may read" })
 }
 
 /// Returns what a compatibility level promises.
@@ -55,8 +48,9 @@ pub fn promise(level: &str) -> String {
     }
 }
 
-/// Explains a verdict of the registry. `messages` are in Confluent's notation; others are passed on as they are.
-pub fn explain(is_compatible: bool, level: &str, latest: Option<i64>, messages: &[String]) -> Explanation {
+/// Returns a verdict of the registry in one sentence, and its objections.
+/// `messages` are in Confluent's notation; others are passed on as they are.
+pub fn explain(is_compatible: bool, level: &str, latest: Option<i64>, messages: &[String]) -> (String, Vec<Objection>) {
     if is_compatible {
         let summary = match latest {
             None => "It is valid, and would be the first version.".to_owned(),
@@ -64,7 +58,7 @@ pub fn explain(is_compatible: bool, level: &str, latest: Option<i64>, messages: 
             Some(_) if level.ends_with("_TRANSITIVE") => "It is compatible with every earlier version.".to_owned(),
             Some(latest) => format!("It is compatible with version {latest}."),
         };
-        return Explanation { summary, objections: Vec::new() };
+        return (summary, Vec::new());
     }
     let old = messages.iter().find_map(|one| one.strip_prefix("{oldSchemaVersion: ")?.strip_suffix('}'));
     let is_context = |one: &&String| one.starts_with("{oldSchema") || one.starts_with("{validateFields");
@@ -75,7 +69,7 @@ pub fn explain(is_compatible: bool, level: &str, latest: Option<i64>, messages: 
         (Some(old), _) => format!("It is not compatible with version {old}."),
         (None, _) => "The registry would refuse it.".to_owned(),
     };
-    Explanation { summary, objections }
+    (summary, objections)
 }
 
 fn objection(message: &str) -> Objection {

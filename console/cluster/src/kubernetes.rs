@@ -24,7 +24,7 @@ pub use self::change::{Change, ChangeError, Edit};
 pub use self::facts::{Facts, Item, Scope};
 pub use self::owner::{Owner, Tool};
 pub use self::pod::{Claim, Event, Pod};
-pub use self::resource::{Condition, Resource};
+pub use self::resource::Resource;
 
 /// The future that a [`Platform`] returns.
 pub type Pending<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

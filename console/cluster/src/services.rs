@@ -3,20 +3,23 @@
 //! The console calls them with its own credentials, because neither accepts a visitor's delegation token. So every caller
 //! must ask the brokers for the visitor's matching right first; docs/reference/console.md lists those rights.
 
+mod inspect;
 mod registry;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-pub use ottla_administration::connectors::{Call as ConnectCall, Redaction, RestApi, trace_summary};
+pub use ottla_administration::connectors::{Call as ConnectCall, Redaction, RestApi, instances, trace_summary};
 use ottla_administration::rest::{RestClient, split_url};
 pub use ottla_administration::rest::{RestError, escaped};
 use ottla_client::Secret;
 use ottla_http::{Endpoint, Peers, Properties, StatusCode};
 
-pub use self::registry::{Reference, Registry, Resolved, Version, subject_segment};
+pub use self::inspect::connector_facts;
+pub use self::registry::{Reference, Registry, Resolved, Version, if_offered, subject_segment};
 use crate::Problem;
 
 /// The keys of one service, besides those of its stores.
@@ -25,6 +28,8 @@ const KEYS: [&str; 5] = ["url", "username", "password", "token", "certificate"];
 const CONFLUENT: &str = "schema.";
 /// The key of those clients for `USER:PASSWORD`.
 const USER_INFO: &str = "basic.auth.user.info";
+/// The wait for an answer of a group of workers, so that a dead one does not hold up the others.
+const READ_MAX: Duration = Duration::from_secs(5);
 
 /// The services of one cluster.
 #[derive(Clone, Debug, Default)]
@@ -65,8 +70,8 @@ impl Services {
             ensure!(is_listed, "connect.{key}: its group of workers must be listed in the key connect; add it there");
         }
         let connect = |name: &&str| {
-            let api = client(&below(properties, &format!("connect.{name}.")), &format!("connect.{name}"))?.into();
-            Ok(Connect { name: (*name).to_owned(), api })
+            let client = client(&below(properties, &format!("connect.{name}.")), &format!("connect.{name}"))?;
+            Ok(Connect { name: (*name).to_owned(), api: RestApi::from(client).reading_within(READ_MAX) })
         };
         let connects = names.iter().map(connect).collect::<Result<_>>()?;
         Ok(Services { registry: registry.map(|client| Arc::new(Registry::new(client))), connects })

@@ -10,12 +10,11 @@ mod patch;
 mod secrets;
 mod stale;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::collections::BTreeSet;
 
 use futures::future::join_all;
-use ottla_advice::connectors::{self as advice, ConnectorFacts};
-use ottla_console_cluster::services::{Connect, ConnectCall, RestError, trace_summary};
+use ottla_advice::connectors::{self as advice, Health};
+use ottla_console_cluster::services::{Connect, ConnectCall, Redaction, connector_facts, instances, trace_summary};
 use ottla_console_cluster::{Call, Operation, Operations, Page, Problem, Refusal, Reply, Tried, Verb};
 use ottla_http::StatusCode;
 use serde::Serialize;
@@ -25,8 +24,6 @@ use ts_rs::TS;
 use self::secrets::{Secrets, Setting};
 use crate::typescript::Types;
 
-/// The wait for one group of workers, so that a dead one does not hold up the others.
-const WAIT_MAX: Duration = Duration::from_secs(5);
 /// The failures that are spelled out above the table. More than these usually have one cause.
 const FAILED_MAX: usize = 3;
 
@@ -55,22 +52,13 @@ struct ConnectorRow {
     name: String,
     /// `source` or `sink`.
     kind: String,
+    #[ts(type = "string")]
     health: Health,
     summary: String,
     tasks: usize,
     running_tasks: usize,
     /// The first line of its first error, with the root cause.
     error: Option<String>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, TS)]
-#[serde(rename_all = "kebab-case")]
-enum Health {
-    Failed,
-    Starting,
-    Paused,
-    Stopped,
-    Running,
 }
 
 /// The page of a connector.
@@ -85,7 +73,7 @@ struct ConnectorPage {
     revision: u32,
     /// The resource that it comes from, such as "KafkaConnector orders-sink".
     resource: Option<String>,
-    /// The reason why errors, settings and offsets are left out.
+    /// The reason why settings and offsets are left out.
     concealment: Option<Refusal>,
     edit_refusal: Option<Refusal>,
     refusal: Option<Refusal>,
@@ -128,24 +116,18 @@ pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
 async fn list(call: &Call) -> Result<Reply, Problem> {
     let (window, connects) = (call.window(&["health", "name"])?, call.cluster.services().connects);
     let allowed = if connects.is_empty() { Operations::default() } else { rights(call, Operation::Describe).await? };
-    let shows_errors = allowed.contains(Operation::DescribeConfigs);
-    let answers = join_all(connects.iter().map(|connect| read_rows(connect, shows_errors))).await;
-    let (mut rows, mut all, mut silent, mut problems) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    for (connect, answer) in connects.iter().zip(answers) {
+    let (mut rows, mut all, mut problems) = (Vec::new(), Vec::new(), Vec::new());
+    for (facts, answer) in join_all(connects.iter().map(Connect::survey)).await {
         match answer {
-            Ok(connectors) => {
-                for (row, facts) in connectors {
-                    rows.push(row);
-                    all.push(facts);
-                }
-            }
-            Err(error) => {
-                silent.push(connect.name.as_str());
-                problems.push(Problem::of_service(format_args!("ask the workers of {}", connect.name), &error));
-            }
+            Ok(connectors) => rows.extend(connectors.iter().map(|(name, one)| {
+                let config = Some(&one["info"]["config"]).filter(|_| allowed.contains(Operation::DescribeConfigs));
+                describe(&facts.0, name, one["status"].clone(), config).0
+            })),
+            Err(error) => problems.push(Problem::of_service(format_args!("ask the workers of {}", facts.0), &error)),
         }
+        all.push(facts);
     }
-    let (summary, count) = (advice::summary(connects.len(), &silent, &all), all.len());
+    let (summary, count) = (advice::summary(&all), rows.len());
     let failed = rows.iter().filter(|row| row.health == Health::Failed).take(FAILED_MAX).cloned().collect();
     rows.retain(|row| window.admits(&row.name) || window.admits(&row.connect));
     let page = match window.sort {
@@ -156,25 +138,9 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
     Ok(Reply::json(&Connectors { summary, groups, count, failed, problems, refusal, page }))
 }
 
-/// Reads the connectors of one group of workers. An error is left out unless the secrets that it may quote are known.
-async fn read_rows(connect: &Connect, shows_errors: bool) -> Result<Vec<(ConnectorRow, ConnectorFacts)>, RestError> {
-    let connectors = in_time(connect, connect.api.connectors()).await?;
-    let failed = connectors.values().filter(|one| shows_errors && first_trace(&one["status"]).is_some());
-    let classes: BTreeSet<&str> = failed.map(|one| class_of(&one["info"]["config"])).collect();
-    let asking: Vec<_> = classes.iter().map(|class| password_keys(connect, class)).collect();
-    let answers = join_all(asking).await;
-    let declared: BTreeMap<_, _> = classes.iter().copied().zip(answers).collect();
-    let rows = connectors.iter().map(|(name, one)| {
-        let (config, status) = (&one["info"]["config"], &one["status"]);
-        let keys = declared.get(class_of(config)).and_then(|keys| keys.as_ref().ok());
-        (row(connect, name, status, keys.map(|keys| Secrets::of(config, keys)).as_ref()), facts(name, status))
-    });
-    Ok(rows.collect())
-}
-
 /// Returns the keys that a connector's class declares as passwords.
-async fn password_keys(connect: &Connect, class: &str) -> Result<BTreeSet<String>, Problem> {
-    match in_time(connect, connect.api.password_keys(class)).await {
+async fn password_keys(connect: &Connect, config: &Value) -> Result<BTreeSet<String>, Problem> {
+    match connect.api.password_keys(config["connector.class"].as_str().unwrap_or_default()).await {
         // Workers before Kafka 3.2 lack this route, and the names of the keys decide alone.
         Err(error) if error.is_not_found() => Ok(BTreeSet::new()),
         keys => keys.map_err(|error| Problem::of_service("find out which settings are secret", &error)),
@@ -184,32 +150,30 @@ async fn password_keys(connect: &Connect, class: &str) -> Result<BTreeSet<String
 async fn show(call: &Call, group: &str, name: &str) -> Result<Reply, Problem> {
     let allowed = rights(call, Operation::Describe).await?;
     let connect = connect(call, group, name)?;
+    connect.api.require_health().await.map_err(|error| Problem::of_service("ask the workers", &error))?;
     let status = read(&connect, name, &ConnectCall::Status).await?;
     let mut concealment = Refusal::of_right(allowed, Operation::DescribeConfigs, "the cluster");
     let resource = control::resource_of(call, group, name);
     let revision = call.cluster.part::<stale::Edits>().revision();
-    let mut secrets = None;
+    let (mut settings, mut readable) = (Vec::new(), None);
     let mut editable_keys: Vec<String> = Vec::new();
     if concealment.is_none() {
         let config = read(&connect, name, &ConnectCall::Config).await?;
         editable_keys.extend(config.as_object().into_iter().flatten().map(|(key, _)| key.clone()));
         editable_keys.retain(|key| patch::is_tuning(key) || (resource.is_none() && patch::is_password(key, &config)));
-        match password_keys(&connect, class_of(&config)).await {
-            Ok(declared) => secrets = Some(Secrets::of(&config, &declared)),
+        match password_keys(&connect, &config).await {
+            Ok(declared) => settings = Secrets::of(&config, &declared).settings,
             Err(Problem { tried, answer, remedy, .. }) => {
                 concealment = Some(Refusal { reason: format!("{tried} {answer}"), remedy });
             }
         }
+        readable = Some(config);
     }
-    let instance = |one: &Value| {
-        let trace = secrets.as_ref().zip(one["trace"].as_str()).map(|(secrets, trace)| secrets.redaction.trace(trace));
-        let (task, error) = (one["id"].as_u64().map(|id| id as u32), trace.as_deref().map(trace_summary));
-        Instance { task, state: text(&one["state"]), worker: text(&one["worker_id"]), error, trace }
-    };
+    let (connector, instances) = describe(group, name, status, readable.as_ref());
     Ok(Reply::json(&ConnectorPage {
-        connector: row(&connect, name, &status, secrets.as_ref()),
-        instances: instances(&status).map(instance).collect(),
-        settings: secrets.map(|secrets| secrets.settings).unwrap_or_default(),
+        connector,
+        instances,
+        settings,
         editable_keys,
         revision,
         edit_refusal: concealment.clone().or_else(|| edit::refusal(call, allowed, resource.as_deref())),
@@ -224,8 +188,8 @@ async fn offsets(call: &Call, group: &str, name: &str) -> Result<Reply, Problem>
     rights(call, Operation::DescribeConfigs).await?;
     let connect = connect(call, group, name)?;
     let config = read(&connect, name, &ConnectCall::Config).await?;
-    let secrets = Secrets::of(&config, &password_keys(&connect, class_of(&config)).await?);
-    let mut reply = in_time(&connect, connect.api.call(name, &ConnectCall::ListOffsets)).await;
+    let secrets = Secrets::of(&config, &password_keys(&connect, &config).await?);
+    let mut reply = connect.api.call(name, &ConnectCall::ListOffsets).await;
     secrets.redaction.reply(&ConnectCall::ListOffsets, &mut reply);
     let listed = reply.map_err(|error| Problem::of_service(format_args!("list the offsets of {name}"), &error))?;
     let fields = |value: &Value| offset_text(&secrets.redaction.offsets(value));
@@ -262,53 +226,31 @@ fn connect(call: &Call, group: &str, name: &str) -> Result<Connect, Problem> {
 }
 
 async fn read(connect: &Connect, name: &str, what: &ConnectCall) -> Result<Value, Problem> {
-    let answer = in_time(connect, connect.api.call(name, what)).await;
+    let answer = Box::pin(connect.api.call(name, what)).await;
     answer.map_err(|error| Problem::of_service(format_args!("{what} of {name}"), &error))
 }
 
-async fn in_time<T>(connect: &Connect, asking: impl Future<Output = Result<T, RestError>>) -> Result<T, RestError> {
-    let late =
-        |_| RestError::Unanswered(format!("{} did not respond within {} s", connect.api.url(), WAIT_MAX.as_secs()));
-    tokio::time::timeout(WAIT_MAX, Box::pin(asking)).await.map_err(late)?
-}
-
-/// Returns a connector's row. Without `secrets` it has no error, since that may quote a record or a setting.
-fn row(connect: &Connect, name: &str, status: &Value, secrets: Option<&Secrets>) -> ConnectorRow {
-    let facts = facts(name, status);
-    let trace = first_trace(status);
-    ConnectorRow {
-        connect: connect.name.clone(),
+/// Returns a connector's row and its instances. They have errors only for a visitor who may read the configuration.
+fn describe(group: &str, name: &str, mut status: Value, config: Option<&Value>) -> (ConnectorRow, Vec<Instance>) {
+    config.inspect(|config| Redaction::of(config).status(&mut status));
+    let instance = |one: &Value| {
+        let trace = config.and(one["trace"].as_str());
+        let error = config.filter(|_| one["state"] == "FAILED").map(|_| trace_summary(trace.unwrap_or_default()));
+        let (task, trace) = (one["id"].as_u64().map(|id| id as u32), trace.map(str::to_owned));
+        Instance { task, state: text(&one["state"]), worker: text(&one["worker_id"]), error, trace }
+    };
+    let (facts, instances) = (connector_facts(name, &status), Vec::from_iter(instances(&status).map(instance)));
+    let row = ConnectorRow {
+        connect: group.to_owned(),
         name: name.to_owned(),
         kind: text(&status["type"]),
-        health: match facts.health() {
-            advice::Health::Failed => Health::Failed,
-            advice::Health::Starting => Health::Starting,
-            advice::Health::Paused => Health::Paused,
-            advice::Health::Stopped => Health::Stopped,
-            advice::Health::Running => Health::Running,
-        },
+        health: facts.health(),
         summary: facts.summary(),
         tasks: facts.tasks.len(),
         running_tasks: facts.tasks.iter().filter(|state| *state == "RUNNING").count(),
-        error: secrets.zip(trace).map(|(secrets, trace)| trace_summary(&secrets.redaction.trace(trace))),
-    }
-}
-
-fn facts(name: &str, status: &Value) -> ConnectorFacts {
-    let tasks = instances(status).skip(1).map(|task| text(&task["state"])).collect();
-    ConnectorFacts { name: name.to_owned(), state: text(&status["connector"]["state"]), tasks }
-}
-
-fn first_trace(status: &Value) -> Option<&str> {
-    instances(status).filter(|one| one["state"] == "FAILED").find_map(|one| one["trace"].as_str())
-}
-
-fn class_of(config: &Value) -> &str {
-    config["connector.class"].as_str().unwrap_or_default()
-}
-
-fn instances(status: &Value) -> impl Iterator<Item = &Value> {
-    std::iter::once(&status["connector"]).chain(status["tasks"].as_array().into_iter().flatten())
+        error: instances.iter().find_map(|one| one.error.clone()),
+    };
+    (row, instances)
 }
 
 fn text(value: &Value) -> String {
@@ -317,34 +259,24 @@ fn text(value: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ottla_console_cluster::services::RestApi;
-    use ottla_http::{Request, Response, Server, Stop};
     use serde_json::json;
 
     use super::*;
 
-    fn answer_as_worker(request: &Request) -> Response {
-        let status = json!({"connector": {"state": "FAILED", "trace": "cannot use hunter2"}});
-        let failed =
-            |class| json!({"info": {"config": {"connector.class": class, "login.name": "hunter2"}}, "status": status});
-        let (code, body) = match request.uri.path() {
-            "/connectors" => (StatusCode::OK, json!({"a": failed("Known"), "b": failed("Busy"), "c": failed("Old")})),
-            "/connector-plugins/Known/config" => (StatusCode::OK, json!([{"name": "login.name", "type": "PASSWORD"}])),
-            "/connector-plugins/Busy/config" => (StatusCode::INTERNAL_SERVER_ERROR, json!({"message": "busy"})),
-            _ => (StatusCode::NOT_FOUND, json!({"message": "not found"})),
+    #[test]
+    fn an_error_is_shown_only_if_it_is_our_own_and_the_visitor_may_read_the_configuration() {
+        let config = json!({"login.name": "hunter2"});
+        let error = |origin: Option<&str>, config: Option<&Value>| {
+            let status = json!({"connector": {"state": "FAILED", "trace": "cannot use it", "origin": origin}});
+            let (row, instances) = describe("workers", "a", status, config);
+            assert_eq!(row.error, instances[0].trace);
+            row.error
         };
-        ottla_http::response(code, "application/json", body.to_string())
-    }
-
-    #[tokio::test]
-    async fn a_declared_password_stays_out_of_the_list_even_if_the_worker_fails_to_name_it() {
-        let socket = ottla_http::bind(Some("127.0.0.1"), 0).unwrap();
-        let api = RestApi::new(&format!("http://{}", socket.local_addr().unwrap()));
-        let respond = |request| std::future::ready(answer_as_worker(&request));
-        tokio::spawn(Server::default().serve(socket, Stop::default(), respond));
-        let rows = read_rows(&Connect { name: "workers".to_owned(), api }, true).await.unwrap();
-        let errors: Vec<_> = rows.iter().map(|(row, _)| row.error.as_deref()).collect();
-        let hidden = Some("[hidden], because it may quote a secret; see the worker's log");
-        assert_eq!(errors, [hidden, None, hidden]);
+        assert_eq!(
+            error(None, Some(&config)).unwrap(),
+            "[hidden], because it may quote a secret; see the worker's log"
+        );
+        assert_eq!(error(Some("ottla"), Some(&config)).unwrap(), "cannot use it");
+        assert_eq!(error(Some("ottla"), None), None);
     }
 }

@@ -24,6 +24,7 @@ use crate::typescript::Types;
 
 /// The calls to the registry that one request has in flight.
 const CALLS_MAX: usize = 8;
+const NO_REGISTRY: &str = "This cluster has no schema registry.";
 
 /// The list of subjects.
 #[derive(Debug, Serialize, TS)]
@@ -66,13 +67,13 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
     let window = call.window(&["name"])?;
     let Ok(registry) = registry(call) else {
         let page = window.cut(std::iter::empty());
-        return Ok(Reply::json(&Subjects { summary: advice::summary(None), url: None, page }));
+        return Ok(Reply::json(&Subjects { summary: NO_REGISTRY.to_owned(), url: None, page }));
     };
     let listed = registry.get::<Vec<String>>("/subjects").await;
     let mut names = listed.map_err(|error| Problem::of_service("list the subjects", &error))?;
     let rights = Rights::ask(call, &names).await?;
     names.retain(|name| rights.may_read(name));
-    let summary = advice::summary(Some(names.len()));
+    let summary = advice::summary(names.len(), rights.0.alters_cluster);
     names.retain(|name| window.admits(name));
     let Page { start, total, rows } = window.page(names, String::cmp);
     // The subjects are of use even while the brokers' topics are not known.
@@ -97,7 +98,7 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
 fn registry(call: &Call) -> Result<Arc<Registry>, Problem> {
     call.cluster.services().registry.ok_or_else(|| {
         let remedy = "Set registry.url for this cluster in the console's configuration.";
-        Problem::new(StatusCode::NOT_FOUND, "reach the registry", advice::summary(None), remedy)
+        Problem::new(StatusCode::NOT_FOUND, "reach the registry", NO_REGISTRY, remedy)
     })
 }
 

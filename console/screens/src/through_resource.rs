@@ -7,6 +7,9 @@ use ottla_console_cluster::{Call, Preview, Problem, Severity};
 use ottla_http::StatusCode;
 use serde_json::{Value, json};
 
+/// The report of a change that is written to a resource, and has no effect yet.
+pub(crate) const PENDING: &str = "The resource is changed. The operator applies it shortly.";
+
 /// Replaces a preview's command by the change of the resource, and refuses a change that cannot be written. The YAML has only
 /// the changed `field` of the spec, because others may hold secrets, or take other rights to see.
 pub(crate) async fn preview(call: &Call, preview: Preview, change: &Change, field: &str) -> Preview {

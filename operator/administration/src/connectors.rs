@@ -20,8 +20,8 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 pub use self::mirror::MirrorPasses;
-pub use self::rest::RestApi;
-pub use ottla_connect_plan::connector::{Call, Redaction, RestError, trace_summary};
+pub use self::rest::{READ_MAX, RestApi};
+pub use ottla_connect_plan::connector::{Call, Redaction, RestError, instances, trace_summary};
 
 /// The deadline for a response from the source of a mirror. It allows for two lost packets.
 const SOURCE_CONNECT_MAX: Duration = Duration::from_secs(4);

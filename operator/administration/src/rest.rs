@@ -9,6 +9,7 @@ use bytes::Bytes;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Method, Request, StatusCode, Uri};
 pub use ottla_connect_plan::connector::RestError;
+use ottla_connect_plan::connector::is_native;
 use ottla_http::{Origin, Peers};
 use ottla_vocabulary::Secret;
 use serde_json::Value;
@@ -55,8 +56,8 @@ impl RestClient {
         }
         let body = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
         // A name may be too long for a URL.
-        let request =
-            request.body(body).map_err(|error| RestError::Refused { status: 400, message: error.to_string() })?;
+        let unfit = |message| RestError::Refused { status: 400, message, is_native: false };
+        let request = request.body(body).map_err(|error| unfit(error.to_string()))?;
         let exchange = async {
             // The limit around the whole exchange must end it first.
             let response = self.peers.send(&origin, request, 2 * limit).await;
@@ -86,7 +87,7 @@ impl RestClient {
         // A proxy in between may respond with a page of HTML.
         let parsed = parsed.unwrap_or_default();
         let message = parsed["message"].as_str().or(status.canonical_reason()).unwrap_or_default().to_owned();
-        Err(RestError::Refused { status: status.as_u16(), message })
+        Err(RestError::Refused { status: status.as_u16(), message, is_native: is_native(&parsed) })
     }
 }
 

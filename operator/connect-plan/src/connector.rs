@@ -26,15 +26,16 @@ mod tests;
 use ottla_crds::mirror_maker2::MirrorStatus;
 use ottla_crds::raw::{KafkaConnector, WorkerResource};
 use ottla_crds::{CommonStatus, Part};
+pub use ottla_mirroring::worker::MANAGED;
 use ottla_model::{Object, ObjectKey, ObjectKind};
 use ottla_vocabulary::{Duration, Timestamp};
 use serde_json::Value;
 
 pub use self::call::{Call, RestError};
-pub use self::diagnosis::{has_failed, summary as trace_summary};
+pub use self::diagnosis::{has_failed, instances, summary as trace_summary};
 pub use self::pass::{Pass, Report};
 pub use self::reachability::source_addresses;
-pub use self::redaction::Redaction;
+pub use self::redaction::{Redaction, is_native};
 pub use self::requests::still_answered;
 use self::requests::{OffsetsRequest, Requests};
 use self::restarts::Memory;

@@ -209,8 +209,8 @@ impl<'a> Pass<'a> {
 
     fn failed(&self, error: &RestError, now: Timestamp) -> Value {
         let (reason, message) = match error {
-            RestError::Refused { status: 409, message } => ("IncompatibleSchema", message),
-            RestError::Refused { status: 400 | 413 | 422, message } => (REFUSED, message),
+            RestError::Refused { status: 409, message, .. } => ("IncompatibleSchema", message),
+            RestError::Refused { status: 400 | 413 | 422, message, .. } => (REFUSED, message),
             _ => {
                 let why = format!("SchemaRegistry {} cannot be asked: {error}", registry_of(self.resource));
                 // The registry lacks this text. The generation does not show that a ConfigMap has changed.

@@ -2,10 +2,10 @@
 
 use ottla_crds::topic::{KafkaTopicSpec, KafkaTopicStatus};
 use ottla_crds::user::{KafkaUserSpec, UserAuthenticationType};
-use ottla_crds::{CommonStatus, Kind, Part, Status};
+use ottla_crds::{CommonStatus, Condition, Kind, Part, Status};
 use ottla_model::time::time_of;
 use ottla_model::view::Meta;
-use ottla_model::{condition, names, tenancy};
+use ottla_model::{names, tenancy};
 use ottla_vocabulary::Timestamp;
 use serde_json::Value;
 
@@ -40,21 +40,6 @@ pub struct Resource {
     pub(super) api_version: String,
     spec: Box<str>,
     status: Box<str>,
-}
-
-/// A condition in the status of a resource.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Condition {
-    /// Its type, such as `Ready`.
-    pub kind: String,
-    /// True if its status is `True`.
-    pub holds: bool,
-    /// Its reason, or nothing.
-    pub reason: String,
-    /// Its message, or nothing.
-    pub message: String,
-    /// The time of its last change.
-    pub since: Option<Timestamp>,
 }
 
 impl Resource {
@@ -115,23 +100,12 @@ impl Resource {
 
     /// Returns its conditions.
     pub fn conditions(&self) -> Vec<Condition> {
-        let read = |one: &ottla_crds::Condition| Condition {
-            kind: one.kind().to_owned(),
-            holds: one.is_true(),
-            reason: one.reason().to_owned(),
-            message: one.message().unwrap_or_default().to_owned(),
-            since: condition::since(one),
-        };
-        CommonStatus::decode(&self.status()).conditions().iter().map(read).collect()
+        CommonStatus::decode(&self.status()).conditions().to_vec()
     }
 
-    /// Returns the first condition that holds and is no warning. For a KafkaRebalance, that is its state.
-    pub fn state(&self) -> Option<Condition> {
-        self.conditions().into_iter().find(|one| one.holds && one.kind != "Warning")
-    }
-
-    /// Returns why the operator cannot make it ready.
-    pub fn trouble(&self) -> Option<Condition> {
-        self.conditions().into_iter().find(|one| one.kind == "NotReady" || (one.kind == "Ready" && !one.holds))
+    /// Returns the message that says why the operator cannot make it ready.
+    pub fn trouble(&self) -> Option<String> {
+        let is_trouble = |one: &Condition| one.kind() == "NotReady" || (one.kind() == "Ready" && !one.is_true());
+        Some(self.conditions().into_iter().find(is_trouble)?.message.unwrap_or_default())
     }
 }

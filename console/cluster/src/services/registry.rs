@@ -84,6 +84,17 @@ pub fn subject_segment(subject: &str) -> String {
     if [".", ".."].contains(&subject) { escaped(&format!(":.:{subject}")) } else { escaped(subject) }
 }
 
+/// Returns an empty result if the registry does not offer a route to this caller.
+///
+/// # Errors
+/// If the call has failed for another reason.
+pub fn if_offered<T: Default>(result: Result<T, RestError>) -> Result<T, RestError> {
+    match result {
+        Err(RestError::Refused { status: 400..=405 | 422 | 501, .. }) => Ok(T::default()),
+        result => result,
+    }
+}
+
 impl Registry {
     /// Creates a client that knows no schema yet.
     pub fn new(client: RestClient) -> Registry {
@@ -181,11 +192,7 @@ impl Registry {
 
     /// Returns a field of a list's first entry. It is empty if the registry does not offer the list to this caller.
     async fn first(&self, path: &str, field: &str) -> Result<String, RestError> {
-        match self.send(Method::GET, path, None).await {
-            Ok(list) => Ok(list[0][field].as_str().unwrap_or_default().to_owned()),
-            Err(RestError::Refused { status: 400..=405 | 422 | 501, .. }) => Ok(String::new()),
-            Err(error) => Err(error),
-        }
+        Ok(if_offered(self.send(Method::GET, path, None).await)?[0][field].as_str().unwrap_or_default().to_owned())
     }
 
     /// Reads the references depth first, each in the context of the subject that refers to it.

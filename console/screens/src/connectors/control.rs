@@ -6,14 +6,20 @@ use std::sync::Arc;
 use ottla_advice::connectors::{Health, phrase};
 use ottla_console_cluster::journal::{Change, Subject};
 use ottla_console_cluster::kubernetes::{self, Kind, Resource};
-use ottla_console_cluster::services::{Connect, ConnectCall, escaped};
+use ottla_console_cluster::services::{Connect, ConnectCall, connector_facts};
 use ottla_console_cluster::{Action, Call, Operation, Preview, Problem, Reply, Severity, command};
 use serde::Deserialize;
 use serde_json::json;
 use ts_rs::TS;
 
-use super::{connect, facts, read, rights};
+use super::{connect, read, rights};
 use crate::through_resource;
+
+const ONLY_FAILED: &str = "Only what has failed is restarted. If the cause remains, it fails again.";
+const AGAIN: &str = "It goes on from its stored offsets, so some messages may be handled twice.";
+const PAUSED: &str = "It copies nothing until it is resumed, and misses messages that expire meanwhile.";
+const STOPPED: &str =
+    "Its tasks are shut down until it is resumed. It keeps its offsets, and misses messages that expire.";
 
 /// The input of the action.
 #[derive(Clone, Copy, Debug, Deserialize, TS)]
@@ -31,44 +37,42 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     let action: Action<Control> = call.json()?;
     let allowed = rights(call, Operation::Describe).await?;
     let connect = connect(call, group, name)?;
-    let has_failed = facts(name, &read(&connect, name, &ConnectCall::Status).await?).health() == Health::Failed;
-    let again = "It goes on from its stored offsets, so some messages may be handled twice.";
-    let (request, effect) = match action.input {
-        Control::Restart if has_failed => (
-            ConnectCall::Restart { include_tasks: true, only_failed: true },
-            format!("Only what has failed is restarted. {again} If the cause remains, it fails again."),
-        ),
-        Control::Restart => (
-            ConnectCall::Restart { include_tasks: true, only_failed: false },
-            format!("All its tasks are restarted too. {again}"),
-        ),
-        Control::RestartTask(id) => (ConnectCall::RestartTask(id), again.to_owned()),
-        Control::Pause => (
-            ConnectCall::Pause,
-            "It copies nothing until it is resumed, and misses messages that expire meanwhile.".into(),
-        ),
-        Control::Stop => (
-            ConnectCall::Stop,
-            "Its tasks are shut down until it is resumed. It keeps its offsets, and misses messages that expire."
-                .into(),
-        ),
-        Control::Resume => (ConnectCall::Resume, "It goes on where it has stopped.".to_owned()),
+    let facts = connector_facts(name, &read(&connect, name, &ConnectCall::Status).await?);
+    let (verb, past, request, effect) = match action.input {
+        Control::Restart => {
+            let only_failed = facts.health() == Health::Failed;
+            let effect = if only_failed { ONLY_FAILED } else { "All its tasks are restarted too." };
+            (
+                "Restart",
+                "Restarted",
+                ConnectCall::Restart { include_tasks: true, only_failed },
+                format!("{effect} {AGAIN}"),
+            )
+        }
+        Control::RestartTask(id) => ("Restart", "Restarted", ConnectCall::RestartTask(id), AGAIN.to_owned()),
+        Control::Pause => ("Pause", "Paused", ConnectCall::Pause, PAUSED.to_owned()),
+        Control::Stop => ("Stop", "Stopped", ConnectCall::Stop, STOPPED.to_owned()),
+        Control::Resume => ("Resume", "Resumed", ConnectCall::Resume, "It goes on where it has stopped.".to_owned()),
     };
-    let (verb, past, object) = match action.input {
-        Control::Restart => ("Restart", "Restarted", phrase(name)),
-        Control::RestartTask(id) => ("Restart", "Restarted", format!("task {id} of {}", phrase(name))),
-        Control::Pause => ("Pause", "Paused", phrase(name)),
-        Control::Stop => ("Stop", "Stopped", phrase(name)),
-        Control::Resume => ("Resume", "Resumed", phrase(name)),
+    let object = match action.input {
+        Control::RestartTask(id) => format!("task {id} of {}", phrase(name)),
+        _ => phrase(name),
     };
     let halts = matches!(action.input, Control::Pause | Control::Stop);
+    let option = match request {
+        ConnectCall::Restart { only_failed: true, .. } => Some("--only-failed".to_owned()),
+        ConnectCall::RestartTask(id) => Some(format!("--task={id}")),
+        _ => None,
+    };
     let preview = Preview::new(call, format!("{verb} {object}"))
-        .command(curl(&connect, name, &request))
+        .command(command_line(&connect, &verb.to_lowercase(), name, option))
+        .stands_on((&facts.state, facts.tasks.len()))
         .consequence(if halts { Severity::Look } else { Severity::Note }, effect)
         .requires(allowed, Operation::Alter, "the cluster");
     let (preview, change) = match resource_of(call, group, name) {
         Some(resource) => Box::pin(plan_in_resource(call, preview, &resource, name, &request)).await,
-        None => (preview, None),
+        None if verb == "Restart" => (preview, None),
+        None => (Box::pin(directly(call, preview, &connect, name)).await, None),
     };
     if !action.is_cleared(&preview)? {
         return Ok(preview.reply(()));
@@ -80,7 +84,7 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     let what = format!("{past} {object}.");
     let entry = Change::new(Subject::Connector(name.to_owned()), &what);
     call.cluster.journal().record(call.visitor.principal(), Change { command: preview.command.clone(), ..entry }).await;
-    Ok(preview.done(what, ()))
+    Ok(preview.done(if change.is_some() { through_resource::PENDING } else { &what }, ()))
 }
 
 /// Returns the KafkaConnector or the mirror from which the operator runs a connector.
@@ -88,6 +92,20 @@ pub(super) fn resource_of(call: &Call, group: &str, name: &str) -> Option<Arc<Re
     let facts = call.cluster.platform()?.facts();
     let mirror = || facts.workers(group).filter(|workers| workers.kind == Kind::KafkaMirrorMaker2);
     facts.connector(group, name).or_else(mirror).filter(|resource| resource.is_reconciled).cloned()
+}
+
+/// Completes the preview of a change that goes to the workers, because the console knows no resource for the connector.
+pub(super) async fn directly(call: &Call, preview: Preview, connect: &Connect, name: &str) -> Preview {
+    if call.cluster.platform().is_some_and(|platform| platform.facts().workers(&connect.name).is_some()) {
+        through_resource::doubt(call, preview, Kind::KafkaConnector)
+    } else if connect.api.is_of_mirror(name).await {
+        let reason = "A KafkaMirrorMaker2 defines this connector, and its operator would undo the change.";
+        Preview { command: None, ..preview }.refused(reason, "Make the change in that resource.")
+    } else {
+        let text =
+            "The console sees no resource for these workers. If an operator manages them, it undoes this change.";
+        preview.consequence(Severity::Unknown, text)
+    }
 }
 
 /// Returns the change of the resource, if the request is for a state. The YAML is an excerpt, since a spec holds secrets.
@@ -141,15 +159,13 @@ fn annotation(resource: &Resource, name: &str, request: &ConnectCall) -> String 
     command(["kubectl", "annotate", &kind, &resource.name, "--namespace", &resource.namespace, &annotation])
 }
 
-fn curl(connect: &Connect, name: &str, request: &ConnectCall) -> String {
-    let (method, path) = match request {
-        ConnectCall::Restart { only_failed, .. } => {
-            ("POST", format!("restart?includeTasks=true&onlyFailed={only_failed}"))
-        }
-        ConnectCall::RestartTask(id) => ("POST", format!("tasks/{id}/restart")),
-        ConnectCall::Pause => ("PUT", "pause".to_owned()),
-        ConnectCall::Stop => ("PUT", "stop".to_owned()),
-        _ => ("PUT", "resume".to_owned()),
-    };
-    command(["curl", "-X", method, &format!("{}/connectors/{}/{path}", connect.api.url(), escaped(name))])
+/// Returns the line of `ottla connectors` that does the same.
+pub(super) fn command_line(
+    connect: &Connect,
+    verb: &str,
+    name: &str,
+    options: impl IntoIterator<Item = String>,
+) -> String {
+    let words = ["ottla", "connectors", verb, name, "--connect", connect.api.url()].map(str::to_owned);
+    command(words.into_iter().chain(options))
 }

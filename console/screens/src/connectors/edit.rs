@@ -5,16 +5,16 @@
 use ottla_advice::connectors::phrase;
 use ottla_console_cluster::journal::{Change, Subject, Undo};
 use ottla_console_cluster::kubernetes::{self, Kind, Resource};
-use ottla_console_cluster::services::{Connect, ConnectCall, RestError, escaped};
-use ottla_console_cluster::{Action, Call, Operation, Operations, Preview, Problem, Refusal, Reply, Severity, command};
+use ottla_console_cluster::services::{Connect, ConnectCall, Redaction, RestError};
+use ottla_console_cluster::{Action, Call, Operation, Operations, Preview, Problem, Refusal, Reply, Severity};
 use ottla_http::StatusCode;
 use serde_json::{Value, json};
 
-use super::control::resource_of;
+use super::control::{command_line, directly, resource_of};
 use super::patch::Patch;
 use super::secrets::{Secrets, is_hidden};
 use super::stale::{Edits, stale_key};
-use super::{class_of, connect, password_keys, read, rights, text};
+use super::{connect, password_keys, read, rights, text};
 use crate::through_resource;
 
 const RESTART: &str = "The workers restart it with the new settings, so some messages may be handled twice.";
@@ -43,10 +43,12 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     let connect = connect(call, group, name)?;
     let running = read(&connect, name, &ConnectCall::Config).await?;
     patch.validate(&running)?;
-    let declared = password_keys(&connect, class_of(&running)).await?;
+    let declared = password_keys(&connect, &running).await?;
     let keys = Vec::from_iter(patch.values.keys().map(String::as_str)).join(", ");
     let object = format!("{keys} of {}", phrase(name));
     let mut preview = Preview::new(call, format!("Change {object}")).consequence(Severity::Look, RESTART);
+    let replaced = Vec::from_iter(patch.values.keys().map(|key| running[key.as_str()].as_str()));
+    preview = preview.stands_on((running["connector.class"].as_str(), replaced));
     let has_secret = patch.values.keys().any(|key| is_hidden(key, &text(&running[key.as_str()]), &declared));
     if has_secret && resource.is_some() {
         preview = preview.refused(
@@ -65,8 +67,12 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
         Some(_) if has_secret => preview,
         Some((change, part)) => Box::pin(through_resource::preview_part(call, preview, change, part)).await,
         None => {
-            let command = (!has_secret).then(|| curl(&connect, name, patch));
-            through_resource::doubt(call, Preview { command, ..preview }, Kind::KafkaConnector)
+            let options = patch.values.iter().map(|(key, value)| match value {
+                Some(value) => format!("--config={key}={value}"),
+                None => format!("--delete-config={key}"),
+            });
+            let command = (!has_secret).then(|| command_line(&connect, "alter", name, options));
+            Box::pin(directly(call, Preview { command, ..preview }, &connect, name)).await
         }
     };
     if !action.is_cleared(&preview)? {
@@ -75,7 +81,7 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     if let Some((change, _)) = &change {
         through_resource::apply(call, change).await?;
     } else {
-        Box::pin(send(&connect, name, patch)).await?;
+        Box::pin(send(&connect, name, patch, &running)).await?;
     }
     edits.record(&mut revisions, patch);
     drop(revisions);
@@ -84,21 +90,19 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     let undo = Undo::Impossible { reason: "The console keeps no values of a connector's settings.".to_owned() };
     let entry = Change { undo, ..Change::new(Subject::Connector(name.to_owned()), &what) };
     call.cluster.journal().record(call.visitor.principal(), entry).await;
-    Ok(preview.done(what, ()))
+    Ok(preview.done(if change.is_some() { through_resource::PENDING } else { &what }, ()))
 }
 
 /// Sends only the changed keys, so that a concurrent edit of others is kept.
-async fn send(connect: &Connect, name: &str, patch: &Patch) -> Result<Value, Problem> {
-    let changes = json!(patch.values);
-    match Box::pin(connect.api.patch(name, &changes)).await {
-        // Workers before Kafka 3.8 take only a whole configuration.
-        Err(RestError::Refused { status: 405, .. }) => {
-            let latest = read(connect, name, &ConnectCall::Config).await?;
-            let request = ConnectCall::Update(patch.applied(&latest));
-            Box::pin(connect.api.call(name, &request)).await.map_err(rejection)
-        }
-        reply => reply.map_err(rejection),
+async fn send(connect: &Connect, name: &str, patch: &Patch, running: &Value) -> Result<Value, Problem> {
+    let mut reply = Box::pin(connect.api.patch(name, &json!(patch.values))).await;
+    // Workers before Kafka 3.8 take only a whole configuration.
+    if matches!(reply, Err(RestError::Refused { status: 405, .. })) {
+        let latest = read(connect, name, &ConnectCall::Config).await?;
+        reply = Box::pin(connect.api.call(name, &ConnectCall::Update(patch.applied(&latest)))).await;
     }
+    Redaction::of(running).reply(&ConnectCall::Update(Value::Null), &mut reply);
+    reply.map_err(|error| Problem::of_service("change the connector", &error))
 }
 
 /// Returns the change of a KafkaConnector, and the part of its spec that the visitor has typed.
@@ -120,20 +124,6 @@ fn change_of(resource: &Resource, patch: &Patch) -> Result<(kubernetes::Change, 
         }
     }
     Ok((resource.change_spec(part.clone()), part))
-}
-
-/// Explains a rejected configuration without the workers' words. They may quote a part of a secret, or the value of a
-/// placeholder, and neither could be recognized.
-fn rejection(mut error: RestError) -> Problem {
-    if let RestError::Refused { message, .. } = &mut error {
-        *message = "the workers' reason may quote a secret, so only ottla connectors alter shows it".into();
-    }
-    Problem::of_service("change the connector", &error)
-}
-
-fn curl(connect: &Connect, name: &str, patch: &Patch) -> String {
-    let url = format!("{}/connectors/{}/config", connect.api.url(), escaped(name));
-    command(["curl", "-X", "PATCH", "--json", &json!(patch.values).to_string(), &url])
 }
 
 #[cfg(test)]

@@ -11,8 +11,6 @@ use serde::Deserialize;
 use serde_json::Value;
 use ts_rs::TS;
 
-use super::secrets::{PUNCTUATION, is_word_byte};
-
 /// The keys that set the pace of a connector or its tolerance of errors. They may follow one of [`CLIENTS`].
 const TUNING: &str = "tasks.max errors.tolerance errors.retry.timeout errors.retry.delay.max.ms \
     batch.size batch.max.rows max.batch.size max.queue.size flush.size buffer.memory max.request.size \
@@ -24,7 +22,8 @@ const TUNING: &str = "tasks.max errors.tolerance errors.retry.timeout errors.ret
 const CLIENTS: [&str; 3] = ["producer.override.", "consumer.override.", "admin.override."];
 /// The last words of keys that hold only a password. Plugins also declare URLs and JAAS lines as passwords.
 const PASSWORDS: [&str; 4] = [".password", ".client.secret", ".secret.access.key", ".api.key"];
-
+/// The punctuation of a typed password. It cannot form a placeholder, end a quotation, or add a parameter to a URL.
+const PUNCTUATION: &str = "-_.+/!*~";
 const ELSEWHERE: &str = "Make this change with ottla connectors alter, or in the KafkaConnector.";
 
 /// The settings to change; `null` removes one.
@@ -60,22 +59,12 @@ impl Patch {
         Ok(())
     }
 
-    /// Returns the settings of a configuration that the patch leaves alone.
-    fn kept(&self, config: &Value) -> Value {
-        let mut kept = config.as_object().cloned().unwrap_or_default();
-        kept.retain(|key, _| !self.values.contains_key(key));
-        Value::Object(kept)
-    }
-
     /// Returns a configuration after the change.
     pub(super) fn applied(&self, config: &Value) -> Value {
-        let mut after = self.kept(config);
-        for (key, value) in &self.values {
-            if let Some(value) = value {
-                after[key.as_str()] = Value::from(value.as_str());
-            }
-        }
-        after
+        let mut after = config.as_object().cloned().unwrap_or_default();
+        after.retain(|key, _| !self.values.contains_key(key));
+        after.extend(self.values.iter().filter_map(|(key, value)| Some((key.clone(), value.clone()?.into()))));
+        Value::Object(after)
     }
 }
 
@@ -86,7 +75,8 @@ fn broken_rule(key: &str, value: Option<&str>, config: &Value) -> Option<String>
         (value.is_none_or(|value| value.parse::<i64>().is_ok()), "must be a whole number".to_owned())
     } else if is_password(key, config) {
         // Without a password, a client may fall back to the workers' own credentials.
-        let is_literal = value.is_some_and(|value| !value.is_empty() && value.bytes().all(is_word_byte));
+        let is_allowed = |one: char| one.is_ascii_alphanumeric() || PUNCTUATION.contains(one);
+        let is_literal = value.is_some_and(|value| !value.is_empty() && value.chars().all(is_allowed));
         (is_literal, format!("must be replaced by ASCII letters, digits and the characters \"{PUNCTUATION}\""))
     } else {
         (false, "cannot be changed in the console, which only tunes connectors and replaces passwords".to_owned())

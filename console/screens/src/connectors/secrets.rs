@@ -11,13 +11,8 @@ use super::patch::is_tuning;
 
 /// The keys whose meaning is known, and whose values are shown. Any other may hold a secret, whatever it is called.
 const PLAIN_KEYS: &str = "name connector.class connector.plugin.version key.converter value.converter header.converter \
-    transforms predicates topic topics topics.regex topics.exclude topic.prefix groups groups.exclude \
-    errors.deadletterqueue.topic.name replication.factor replication.policy.class replication.policy.separator \
-    source.cluster.alias source.cluster.bootstrap.servers source.cluster.security.protocol \
-    target.cluster.alias target.cluster.bootstrap.servers target.cluster.security.protocol \
+    transforms predicates topic topics.regex topic.prefix errors.deadletterqueue.topic.name \
     database.hostname database.port database.dbname table.include.list table.exclude.list snapshot.mode insert.mode";
-/// The punctuation of a typed password. It cannot form a placeholder, end a quotation, or add a parameter to a URL.
-pub(super) const PUNCTUATION: &str = "-_.+/!*~";
 
 /// One key of a configuration.
 #[derive(Debug, Serialize, TS)]
@@ -52,20 +47,17 @@ impl Secrets {
     }
 }
 
-/// Returns whether a typed password may contain a byte.
-pub(super) fn is_word_byte(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || PUNCTUATION.as_bytes().contains(&byte)
-}
-
 /// Returns whether a setting may hold a secret itself, rather than a placeholder for one.
 pub(super) fn is_hidden(key: &str, value: &str, declared: &BTreeSet<String>) -> bool {
     // An address can have a login or parameters.
-    (declared.contains(key) || value.contains(['@', '=']) || !is_plain(key, value)) && !is_placeholder(value)
+    let has_login = value.contains(['@', '=']) || (value.contains('/') && value.contains(['?', '#']));
+    (declared.contains(key) || has_login || !is_plain(key, value)) && !is_placeholder(value)
 }
 
 fn is_plain(key: &str, value: &str) -> bool {
     let words: Vec<&str> = key.split('.').collect();
     is_tuning(key)
+        || ottla_mirroring::settings::is_plain(key)
         || ["", "true", "false"].contains(&value)
         || matches!(words.as_slice(), ["transforms" | "predicates", _, "type"])
         || PLAIN_KEYS.split(' ').any(|plain| plain == key)
@@ -90,13 +82,16 @@ mod tests {
             "x.name": "canary",
             "x.port": "4711",
             "topic": "canary",
+            "ottla.migration.source.registry.url": "https://registry/?canary",
+            "ottla.migration.source.registry.user.info": "ada:canary",
+            "source.cluster.sasl.mechanism": "PLAIN",
             "ssl": "true",
             "ssl.key.password": "${file:/secrets/tls:password}",
             "topic.prefix": "shop",
         });
         let secrets = Secrets::of(&config, &BTreeSet::from(["topic".to_owned()]));
         let shown: Vec<&str> = secrets.settings.iter().filter(|one| one.value.is_some()).map(|one| &*one.key).collect();
-        assert_eq!(shown, ["ssl", "ssl.key.password", "topic.prefix"]);
+        assert_eq!(shown, ["source.cluster.sasl.mechanism", "ssl", "ssl.key.password", "topic.prefix"]);
         let trace = secrets.redaction.trace("a.BException: cannot use canary");
         assert!(trace.starts_with("a.BException: [hidden]") && !trace.contains("canary"), "{trace}");
         assert_eq!(

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use ts_rs::TS;
 
 use super::layout::laid_out;
-use super::subject::{Opened, open, resource_of, version};
+use super::subject::{Opened, open, or_absent, resource_of, version};
 use crate::through_resource;
 use crate::typescript::Types;
 
@@ -35,17 +35,11 @@ struct RegisterInput {
 struct Check {
     is_compatible: bool,
     summary: String,
-    objections: Vec<Objection>,
+    #[ts(type = "{ text: string, remedy: string | null, rule: string | null }[]")]
+    objections: Vec<advice::Objection>,
     /// The newest version and the new schema, laid out alike.
     before: Option<String>,
     after: String,
-}
-
-#[derive(Debug, Serialize, TS)]
-struct Objection {
-    text: String,
-    remedy: Option<String>,
-    rule: Option<String>,
 }
 
 #[derive(Debug, Deserialize, TS)]
@@ -72,6 +66,7 @@ pub(super) async fn register(call: &Call) -> Result<Reply, Problem> {
     let path = format!("/subjects/{}/versions", subject.segment);
     let line = curl(&subject, "POST", &path, Some(&body));
     let mut preview = start(call, &subject, name, format!("Register a version of {name}")).command(&line);
+    preview = preview.stands_on(&check.before);
     if let Some(known) = known {
         preview = preview.refused(format!("Version {known} has this schema already."), "Change the text.");
     } else if !check.is_compatible {
@@ -106,7 +101,7 @@ async fn check(subject: &Opened, name: &str, text: &str, body: &Value) -> Result
             let messages = serde_json::from_value(verdict["messages"].clone()).unwrap_or_default();
             (verdict["is_compatible"] == true, messages)
         }
-        Err(RestError::Refused { status: 422, message }) => (false, vec![message]),
+        Err(RestError::Refused { status: 422, message, .. }) => (false, vec![message]),
         Err(error) if error.is_not_found() && versions.is_empty() => (true, Vec::new()),
         Err(error) => return Err(failed(error)),
     };
@@ -114,12 +109,11 @@ async fn check(subject: &Opened, name: &str, text: &str, body: &Value) -> Result
     if let Some(latest) = versions.last() {
         before = Some(laid_out(&version(registry, name, *latest).await?.schema));
         let found = registry.send(Method::POST, &format!("/subjects/{segment}"), Some(body)).await;
-        known = found.ok().and_then(|found| found["version"].as_i64());
+        known = if is_compatible { or_absent(found).map_err(failed)? } else { found.unwrap_or_default() }["version"]
+            .as_i64();
     }
-    let advice::Explanation { summary, objections } =
-        advice::explain(is_compatible, level, versions.last().copied(), &messages);
-    let objections = objections.into_iter().map(|one| Objection { text: one.text, remedy: one.remedy, rule: one.rule });
-    Ok((Check { is_compatible, summary, objections: objections.collect(), before, after: laid_out(text) }, known))
+    let (summary, objections) = advice::explain(is_compatible, level, versions.last().copied(), &messages);
+    Ok((Check { is_compatible, summary, objections, before, after: laid_out(text) }, known))
 }
 
 pub(super) async fn set_level(call: &Call) -> Result<Reply, Problem> {
@@ -146,9 +140,10 @@ pub(super) async fn set_level(call: &Call) -> Result<Reply, Problem> {
     let resource =
         resource_of(call, name).filter(|resource| SchemaSpec::decode(&resource.spec()).compatibility.is_some());
     let change = resource.map(|resource| resource.change_spec(json!({"compatibility": level})));
-    if let Some(change) = &change {
-        preview = through_resource::preview(call, preview, change, "compatibility").await;
-    }
+    preview = match &change {
+        Some(change) => through_resource::preview(call, preview, change, "compatibility").await,
+        None => through_resource::doubt(call, preview, ottla_crds::Kind::Schema),
+    };
     if !action.is_cleared(&preview)? {
         return Ok(preview.reply(()));
     }
@@ -163,13 +158,14 @@ pub(super) async fn set_level(call: &Call) -> Result<Reply, Problem> {
         .with_differences([Difference::new("compatibility", subject.own_level.as_ref(), level.as_ref())])
         .with_command(preview.command.clone().unwrap_or_default());
     call.cluster.journal().record(call.visitor.principal(), entry).await;
-    Ok(preview.done(what, ()))
+    Ok(preview.done(if change.is_some() { through_resource::PENDING.to_owned() } else { what }, ()))
 }
 
 /// Starts a preview that is refused unless the visitor may change the subject.
 fn start(call: &Call, subject: &Opened, name: &str, title: String) -> Preview {
     let preview = Preview::new(call, title);
-    Preview { refusal: preview.refusal.or_else(|| subject.rights.refusal(name)), ..preview }
+    let preview = Preview { refusal: preview.refusal.or_else(|| subject.rights.refusal(name)), ..preview };
+    preview.stands_on((&subject.versions, &subject.level, &subject.own_level))
 }
 
 /// Asks Ottla's registry to apply the topic's quota, from which the console's own credentials may be exempt.

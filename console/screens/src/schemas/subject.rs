@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_advice::schemas as advice;
 use ottla_console_cluster::kubernetes::{Kind, Resource};
-use ottla_console_cluster::services::{Reference, Registry, RestError, Version, subject_segment};
+use ottla_console_cluster::services::{Reference, Registry, RestError, Version, if_offered, subject_segment};
 use ottla_console_cluster::{Call, Problem, Refusal, Reply};
 use ottla_crds::Part;
 use ottla_crds::registry_schema::SchemaSpec;
@@ -129,7 +129,7 @@ pub(super) async fn show(call: &Call, name: &str) -> Result<Reply, Problem> {
     let topics: BTreeSet<&str> =
         topics.filter(|one| view.as_ref().is_some_and(|view| view.topic(one).is_ok())).collect();
     Ok(Reply::json(&SubjectPage {
-        summary: advice::subject_summary(name, versions.len()),
+        summary: format!("{name} has {}.", ottla_advice::count(versions.len(), "version")),
         promise: advice::promise(&level),
         level,
         has_own_level: own_level.is_some(),
@@ -159,14 +159,14 @@ pub(super) fn resource_of(call: &Call, name: &str) -> Option<Arc<Resource>> {
 /// Returns the other subjects that have a version's schema or refer to it, as far as the visitor may read them.
 async fn users(call: &Call, registry: &Registry, shown: &Version) -> Result<Vec<String>, Problem> {
     let path = format!("/subjects/{}/versions/{}/referencedby", subject_segment(&shown.subject), shown.version);
-    // Not every registry has these two routes.
-    let mut ids: Vec<i64> = registry.get(&path).await.unwrap_or_default();
+    let failed = |error| Problem::of_service("find the subjects that use the schema", &error);
+    let mut ids: Vec<i64> = if_offered(registry.get(&path).await).map_err(failed)?;
     ids.truncate(REFERRERS_MAX);
     ids.push(shown.id);
     let mut subjects = BTreeSet::new();
     for id in ids {
         let versions = registry.versions_of(ottla_schema_log::subject::context(&shown.subject), id, false).await;
-        subjects.extend(versions.unwrap_or_default().into_iter().map(|(subject, _)| subject));
+        subjects.extend(if_offered(versions).map_err(failed)?.into_iter().map(|(subject, _)| subject));
     }
     subjects.remove(&shown.subject);
     let mut subjects = Vec::from_iter(subjects);
@@ -177,6 +177,6 @@ async fn users(call: &Call, registry: &Registry, shown: &Version) -> Result<Vec<
     Ok(subjects)
 }
 
-fn or_absent<T: Default>(result: Result<T, RestError>) -> Result<T, RestError> {
+pub(super) fn or_absent<T: Default>(result: Result<T, RestError>) -> Result<T, RestError> {
     result.or_else(|error| if error.is_not_found() { Ok(T::default()) } else { Err(error) })
 }

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use hyper::Method;
-use ottla_connect_plan::connector::{Call, RestError, has_failed};
+use ottla_connect_plan::connector::{Call, MANAGED, RestError, has_failed};
 use ottla_http::Peers;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use tokio::time::{sleep, timeout};
 
 use crate::rest::{RestClient, escaped};
 
 /// The deadline of a call that only reads.
-const READ_MAX: Duration = Duration::from_secs(20);
+pub const READ_MAX: Duration = Duration::from_secs(20);
 /// The deadline of any other call. Validating a configuration may contact a database. A worker gives up after 90
 /// seconds and then says what it was busy with, which is more useful than a timeout of ours.
 const WRITE_MAX: Duration = Duration::from_secs(100);
@@ -29,11 +29,12 @@ const DELETIONS_MAX: usize = 16;
 #[derive(Clone, Debug)]
 pub struct RestApi {
     client: RestClient,
+    read_max: Duration,
 }
 
 impl From<RestClient> for RestApi {
     fn from(client: RestClient) -> RestApi {
-        RestApi { client }
+        RestApi { client, read_max: READ_MAX }
     }
 }
 
@@ -47,6 +48,12 @@ impl RestApi {
     pub fn trusting(url: &str, authorities: Option<&str>) -> RestApi {
         let tls = authorities.and_then(|pem| ottla_client::Tls::new(pem.as_bytes(), None).ok());
         RestClient::new(url, tls.as_ref().map(Peers::trusting).unwrap_or_default(), None).into()
+    }
+
+    /// Returns a client with another deadline for the calls that only read.
+    #[must_use]
+    pub fn reading_within(&self, read_max: Duration) -> RestApi {
+        RestApi { read_max, ..self.clone() }
     }
 
     /// Returns the URL.
@@ -78,6 +85,50 @@ impl RestApi {
     /// See [`RestApi::plugins`].
     pub async fn connectors(&self) -> Result<Map<String, Value>, RestError> {
         self.parse(self.send(Method::GET, "/connectors?expand=status&expand=info", None).await?)
+    }
+
+    /// Like [`RestApi::connectors`], for a verdict. Workers leave out what has no status. Here such a connector is `null`, and
+    /// such a task is unassigned.
+    ///
+    /// # Errors
+    /// See [`RestApi::require_health`].
+    pub async fn survey(&self) -> Result<Map<String, Value>, RestError> {
+        self.require_health().await?;
+        let mut all = self.connectors().await?;
+        for one in all.values_mut() {
+            let planned = one["info"]["tasks"].as_array().map_or(0, Vec::len);
+            let Some(tasks) = one.pointer_mut("/status/tasks").and_then(Value::as_array_mut) else { continue };
+            let known: BTreeSet<u64> = tasks.iter().filter_map(|task| task["id"].as_u64()).collect();
+            let missing = (0..planned as u64).filter(|id| !known.contains(id));
+            tasks.extend(missing.map(|id| json!({"id": id, "state": "UNASSIGNED"})));
+        }
+        for name in self.names().await? {
+            all.entry(name).or_insert(Value::Null);
+        }
+        Ok(all)
+    }
+
+    /// Asks the worker whether it works. One that has lost its brokers still reports the states that it last knew.
+    ///
+    /// # Errors
+    /// If it does not respond in time, or says that it is unhealthy.
+    pub async fn require_health(&self) -> Result<(), RestError> {
+        match self.client.send(Method::GET, "/health", None, self.read_max).await {
+            // Workers before Kafka 3.9 lack this route, and a proxy may refuse it.
+            Ok(_) | Err(RestError::Refused { status: 400..500, .. }) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns true if the workers show that they run for a KafkaMirrorMaker2. The native worker says so, and on Kubernetes
+    /// the name of a connector's pod does. False proves nothing.
+    pub async fn is_of_mirror(&self, connector: &str) -> bool {
+        let is_of_pod = |status: Value| {
+            let pod = status["connector"]["worker_id"].as_str().and_then(|id| id.split('.').next()?.rsplit_once('-'));
+            pod.is_some_and(|(set, ordinal)| set.ends_with("-mirrormaker2") && ordinal.parse::<u32>().is_ok())
+        };
+        self.send(Method::GET, "/", None).await.is_ok_and(|worker| worker[MANAGED] == true)
+            || self.call(connector, &Call::Status).await.is_ok_and(is_of_pod)
     }
 
     /// Returns the sorted names of the connectors that have failed, or have a failed task.
@@ -163,7 +214,7 @@ impl RestApi {
 
     /// Sends a request, and repeats it while the workers rebalance. The deadline covers all attempts.
     async fn send(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, RestError> {
-        let limit = if method == Method::GET { READ_MAX } else { WRITE_MAX };
+        let limit = if method == Method::GET { self.read_max } else { WRITE_MAX };
         let attempts = async {
             for retry in 0..RETRIES_MAX {
                 match self.client.send(method.clone(), path, body, limit).await {

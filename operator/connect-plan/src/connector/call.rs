@@ -51,6 +51,8 @@ pub enum RestError {
         status: u16,
         /// The worker's message.
         message: String,
+        /// True if the response is marked as the native worker's, whose messages quote no secret.
+        is_native: bool,
     },
     /// There was no usable response. The call may still have taken effect.
     Unanswered(String),
@@ -95,7 +97,7 @@ impl RestError {
 
     /// Returns whether a connector of that name exists already. Connect uses status 409 for this, and for rebalances.
     pub fn is_duplicate(&self) -> bool {
-        matches!(self, RestError::Refused { status: 409, message } if message.contains("already exists"))
+        matches!(self, RestError::Refused { status: 409, message, .. } if message.contains("already exists"))
     }
 
     /// Returns whether the worker did nothing and will soon be able to: it is rebalancing, or still starting.
@@ -107,7 +109,7 @@ impl RestError {
 impl fmt::Display for RestError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            RestError::Refused { status, message } => write!(f, "{message} (HTTP status {status})"),
+            RestError::Refused { status, message, .. } => write!(f, "{message} (HTTP status {status})"),
             RestError::Unanswered(why) => f.write_str(why),
         }
     }

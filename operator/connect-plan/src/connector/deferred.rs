@@ -128,7 +128,7 @@ impl Refusal {
         match error {
             RestError::Refused { status: 400, .. } => true,
             // A connector may throw an exception while it validates.
-            RestError::Refused { status: 500, message } => is_of_login(message),
+            RestError::Refused { status: 500, message, .. } => is_of_login(message),
             _ => false,
         }
     }

@@ -125,7 +125,7 @@ pub fn has_failed(status: &Value) -> bool {
 }
 
 /// Returns the states of the connector and of its tasks.
-pub(super) fn instances(status: &Value) -> impl Iterator<Item = &Value> {
+pub fn instances(status: &Value) -> impl Iterator<Item = &Value> {
     std::iter::once(&status["connector"]).chain(status["tasks"].as_array().into_iter().flatten())
 }
 

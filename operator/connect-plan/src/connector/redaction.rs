@@ -2,10 +2,13 @@
 //!
 //! Searching the text for the value would not do. Only the workers know a variable or a file, a task may still use the
 //! value from before a rotation, and a plugin may quote a part of it, or read a secret on its own.
+//!
+//! The native worker has no plugins, and quotes no secret. Text that it has marked as its own stays whole. The operator and
+//! the console both use this rule.
 
 use std::collections::BTreeSet;
 
-use ottla_mirroring::worker::REPLICAS_VARIABLE;
+use ottla_mirroring::worker::{ORIGIN, REPLICAS_VARIABLE};
 use serde_json::Value;
 
 use super::deferred::LOGIN_PHRASES;
@@ -67,6 +70,8 @@ const KNOWN_PACKAGES: [&str; 3] = ["org.apache.kafka.", "io.strimzi.", "io.opent
 pub struct Redaction {
     keys: BTreeSet<String>,
     values: BTreeSet<String>,
+    /// The classes that the configuration names, such as those of converters.
+    classes: BTreeSet<String>,
     phrases: Vec<String>,
     is_mirror: bool,
 }
@@ -77,7 +82,9 @@ impl Redaction {
         let class = class_of(config);
         let of_version = ["", "Connector"].map(|end| format!("{class}{end} not found that matches the version range"));
         let fixed = CAUSES.iter().copied().chain(LOGIN_PHRASES).chain(UNREACHABLE);
+        let classes = settings_of(config).filter(|(key, value)| is_loaded(key) && is_name(value, "._$"));
         Redaction {
+            classes: classes.map(|(_, class)| class.to_owned()).collect(),
             keys: config.as_object().into_iter().flatten().map(|(key, _)| key.clone()).collect(),
             values: settings_of(config).map(|(_, value)| value.to_owned()).collect(),
             phrases: fixed.map(str::to_owned).chain(of_version).collect(),
@@ -93,22 +100,25 @@ impl Redaction {
             Call::Create(_) | Call::Update(_) | Call::ListOffsets | Call::AlterOffsets(_) | Call::ResetOffsets
         );
         match reply {
-            Ok(Value::Object(status)) if *call == Call::Status => {
-                let instances = status.values_mut().flat_map(|field| match field {
-                    Value::Array(tasks) => tasks.as_mut_slice(),
-                    connector => std::slice::from_mut(connector),
-                });
-                for instance in instances {
-                    if let Some(Value::String(trace)) = instance.get_mut("trace") {
-                        *trace = self.trace(trace);
-                    }
-                }
-            }
-            Err(RestError::Refused { message, .. }) if reaches_plugin => {
+            Ok(status) if *call == Call::Status => self.status(status),
+            Err(RestError::Refused { message, is_native: false, .. }) if reaches_plugin => {
                 // Workers do not log every refusal.
                 *message = format!("{}, {WHY}; the same request with ottla connectors shows it", self.causes(message));
             }
             _ => {}
+        }
+    }
+
+    /// Redacts the traces in the status of a connector.
+    pub fn status(&self, status: &mut Value) {
+        let instances = status.as_object_mut().into_iter().flatten().flat_map(|(_, field)| match field {
+            Value::Array(tasks) => tasks.as_mut_slice(),
+            connector => std::slice::from_mut(connector),
+        });
+        for instance in instances.filter(|instance| !is_native(instance)) {
+            if let Some(Value::String(trace)) = instance.get_mut("trace") {
+                *trace = self.trace(trace);
+            }
         }
     }
 
@@ -158,8 +168,15 @@ impl Redaction {
         let known = blamed.into_iter().chain(phrases).map(String::as_str);
         let mut kept: Vec<&str> = missing.filter(|key| is_name(key, "._-")).chain(known).collect();
         // The class of a converter or a transformation is no secret if the configuration shows it.
-        let is_absent = |class: &&String| message.contains(&format!("Class {class} {NOT_FOUND}"));
-        let end = match self.values.iter().find(is_absent) {
+        let is_absent = |class: &&String| {
+            let forms = [
+                format!("Class {class} {NOT_FOUND}"),
+                format!("which name matches {class},"),
+                format!("ClassNotFoundException: {class}\n"),
+            ];
+            forms.iter().any(|form| format!("{message}\n").contains(form))
+        };
+        let end = match self.classes.iter().find(is_absent) {
             Some(class) => {
                 kept.retain(|phrase| *phrase != NOT_FOUND);
                 format!(
@@ -170,6 +187,11 @@ impl Redaction {
         };
         [kept, vec![end.as_str()]].concat().join(": ")
     }
+}
+
+/// Returns true if the native worker has marked an error, or the state of a connector or a task, as its own.
+pub fn is_native(object: &Value) -> bool {
+    object[ORIGIN.0] == ORIGIN.1
 }
 
 /// Returns whether a configuration refers to a provider, spells a secret out, or gives a mirror foreign code.
@@ -184,11 +206,15 @@ pub(super) fn has_secrets(config: &Value, is_mirror: bool) -> bool {
 }
 
 fn is_plugin(key: &str, value: &str) -> bool {
-    let is_step = (key.starts_with("transforms.") || key.starts_with("predicates.")) && key.ends_with(".type");
-    let names_class =
-        is_step || [".class", ".classes", ".converter", ".reporters"].iter().any(|end| key.ends_with(*end));
+    let names_class = is_loaded(key) || [".class", ".classes", ".reporters"].iter().any(|end| key.ends_with(*end));
     let is_known = |class: &str| KNOWN_PACKAGES.iter().any(|start| class.starts_with(*start));
     names_class && !value.split_terminator(',').map(str::trim).all(is_known)
+}
+
+/// Returns true if a key names the class of a connector, a converter, a transformation or a predicate.
+fn is_loaded(key: &str) -> bool {
+    let is_step = (key.starts_with("transforms.") || key.starts_with("predicates.")) && key.ends_with(".type");
+    is_step || key == "connector.class" || key.ends_with(".converter")
 }
 
 fn is_spelled_out(key: &str, value: &str) -> bool {

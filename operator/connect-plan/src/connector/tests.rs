@@ -166,7 +166,7 @@ fn conditions(status: &Value) -> String {
 }
 
 fn refused(status: u16, message: &str) -> RestError {
-    RestError::Refused { status, message: message.to_owned() }
+    RestError::Refused { status, message: message.to_owned(), is_native: false }
 }
 
 #[track_caller]

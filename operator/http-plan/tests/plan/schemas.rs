@@ -23,8 +23,13 @@ fn run(schema: &mut SchemaResource, calls: &[(Call, Value)]) {
     let (mut pass, mut status) = (Pass::start(schema, &[], &Namespace::new().world, NOW).unwrap(), None);
     for (call, reply) in calls {
         assert_eq!((&pass.call, status), (call, None));
-        let refused =
-            |code: u64| Err(RestError::Refused { status: code.try_into().unwrap(), message: "its words".to_owned() });
+        let refused = |code: u64| {
+            Err(RestError::Refused {
+                status: code.try_into().unwrap(),
+                message: "its words".to_owned(),
+                is_native: false,
+            })
+        };
         status = pass.on_reply(reply.as_u64().map_or(Ok(reply.clone()), refused), NOW);
     }
     schema.status = status.unwrap().into();
@@ -119,7 +124,8 @@ fn a_schema_does_not_overtake_an_older_one_of_its_subject() {
     ] {
         let mut pass = Pass::start(&newer, &[&older], &Namespace::new().world, NOW).unwrap();
         pass.follow(&[&older], &[status]);
-        let status = pass.on_reply(Err(RestError::Refused { status: 404, message: String::new() }), NOW);
+        let status =
+            pass.on_reply(Err(RestError::Refused { status: 404, message: String::new(), is_native: false }), NOW);
         assert_eq!((status.is_some(), pass.call == Call::Register), (waits, !waits));
         status.iter().for_each(|status| assert_state(status, "NotReady OlderSchemaPending", "comes first"));
     }

@@ -42,7 +42,7 @@ const REFUSED: &[(&str, &str, &str)] = &[
     ("plain", r#"{"password": "canary@other/"}"#, NO_LITERAL),
     ("plain", r#"{"batch.size": "1&host=other"}"#, "must be a whole number"),
     ("plain", r#"{"errors.tolerance": "${env:PIN}"}"#, "must be all or none"),
-    ("provided", r#"{"batch.size": "-1"}"#, "reason may quote a secret"),
+    ("provided", r#"{"batch.size": "-1"}"#, "because it may quote a secret"),
     ("managed", r#"{"password": "canary-2"}"#, "writes no secret into a KafkaConnector"),
     ("plain", "{}", "must have a setting"),
     ("managed", r#"{"tasks.max": "0"}"#, "must be a positive whole number"),

@@ -1,14 +1,16 @@
 // The parts that the list and a connector's page share: its state, its failures, and the buttons that control it.
 
 import type { ReactNode } from "react";
-import type { ConnectorRow, Health, Control as Input } from "../../api/types/connectors";
+import type { ConnectorRow, Control as Input } from "../../api/types/connectors";
 import type { Refusal } from "../../api/types/shared";
 import { ActionDialog, Mark, Name, Opener, Row, Soft, Stack, Text } from "../../parts";
 
-/** A state as `Health` or Connect names it. */
-export function State({ of }: { of: Health | string }) {
+/** A state as the console or Connect names it. */
+export function State({ of }: { of: string }) {
   const word = of.charAt(0).toUpperCase() + of.slice(1).toLowerCase();
   if (word === "Failed") return <Mark state="act-now">{word}</Mark>;
+  if (word === "Unassigned") return <Mark state="look">{word}</Mark>;
+  if (word === "Unknown") return <Mark state="unknown">{word}</Mark>;
   if (word === "Paused" || word === "Stopped") return <Soft>{word}</Soft>;
   return <Mark state={word === "Running" ? "well" : "working"}>{word}</Mark>;
 }

@@ -62,7 +62,7 @@ function List() {
           const hint = "The workers answer. Apply a KafkaConnector, or post a configuration to their REST API.";
           const failures = failed.map((row) => ({
             key: `${row.connect}/${row.name}`,
-            what: row.summary === summary ? null : row.summary,
+            what: failed.length === 1 ? null : row.summary,
             error: row.error,
             more: (
               <>

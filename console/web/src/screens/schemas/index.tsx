@@ -44,7 +44,7 @@ const columns: Column<SubjectRow>[] = [
     align: "end",
     width: 130,
     phone: true,
-    cell: (row) => row.version ?? <None />,
+    cell: (row) => row.version ?? "unknown",
   },
   { id: "id", header: "Schema id", align: "end", width: 120, cell: (row) => row.id ?? <None /> },
 ];
@@ -55,7 +55,7 @@ export default function Schemas() {
 }
 
 function List() {
-  const list = useWindow("schemas", { page: (answer: Subjects) => answer, sort: "name" });
+  const list = useWindow("schemas", { page: (answer: Subjects) => answer, sort: "name", every: 30 });
   const create = <Opener dialog={(close) => <Register onClose={close} />}>New subject</Opener>;
   return (
     <Page title="Schemas">

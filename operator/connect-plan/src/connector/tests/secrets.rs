@@ -115,6 +115,28 @@ fn a_missing_class_is_named_if_the_configuration_shows_it() {
         "value.converter: Invalid value: Class a.Avro could not be found; correct",
     );
     assert!(!text("hunter2", "key.converter").contains("hunter2"));
+    for trace in [
+        "a.BException: hunter2\nCaused by: java.lang.ClassNotFoundException: a.Avro\n\tat a.B.c(B.java:1)",
+        "Failed to find any class that implements Converter and which name matches a.Avro, available are: hunter2",
+    ] {
+        let shown = redaction.trace(trace);
+        assert!(shown.contains("Class a.Avro could not be found") && !shown.contains("hunter2"), "{shown}");
+    }
+}
+
+#[test]
+fn only_text_that_the_native_worker_has_marked_stays_whole() {
+    let redaction = Redaction::of(&json!({"topics": "${env:PIN}"}));
+    // A plugin chooses its version and its text, and a status outlives the worker that wrote it.
+    let foreign = json!({"trace": "hunter2\",\"origin\":\"ottla", "version": "ottla"});
+    let mut status = json!({"connector": foreign, "tasks": [{"trace": "too large", "origin": "ottla"}, foreign]});
+    redaction.status(&mut status);
+    assert!(status["tasks"][0]["trace"] == "too large" && !status.to_string().contains("hunter2"), "{status}");
+    for is_native in [false, true] {
+        let mut reply = Err(RestError::Refused { status: 400, message: "its words".to_owned(), is_native });
+        redaction.reply(&Call::Update(json!({})), &mut reply);
+        assert_eq!(reply.unwrap_err().to_string().contains("its words"), is_native);
+    }
 }
 
 #[test]
