@@ -13,6 +13,7 @@ use ottla_vocabulary::{Now, Offset, Timestamp};
 use crate::files::{FileError, Files};
 use crate::layout::{DELETED, TRANSACTION_INDEX, segment_path};
 use crate::log::{DeletedFile, Log};
+use crate::settings::LogSettings;
 
 /// The segments that retention would remove.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -21,6 +22,17 @@ pub struct RetentionChoice {
     pub segments: usize,
     /// The reason for removing the last of them.
     pub reason: Option<RetentionReason>,
+}
+
+/// The effect that a retention check with other limits would have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RetentionPreview {
+    /// The log start after the check.
+    pub start: Offset,
+    /// The size of the segments that it would remove.
+    pub removed_bytes: u64,
+    /// The size of the log before it.
+    pub log_bytes: u64,
 }
 
 /// Why a segment is removed.
@@ -85,8 +97,34 @@ impl Log {
     /// # Errors
     /// If a segment's latest timestamp cannot be read.
     pub fn decide_retention(&mut self, wall: Option<Timestamp>) -> Result<RetentionChoice, FileError> {
+        self.decide_under(&self.settings.clone(), wall)
+    }
+
+    /// Returns what a check would remove if `retention.ms` and `retention.bytes` had these values. Returns `None` if the
+    /// oldest records are in tiered storage, which has its own retention.
+    ///
+    /// # Errors
+    /// As [`Log::decide_retention`].
+    pub fn preview_retention(
+        &mut self,
+        (retention_ms, retention_bytes): (i64, i64),
+        wall: Timestamp,
+    ) -> Result<Option<RetentionPreview>, FileError> {
+        if self.has_offloaded() {
+            return Ok(None);
+        }
+        let settings = LogSettings { cleanup_deletes: true, retention_ms, retention_bytes, ..self.settings().clone() };
+        let choice = self.decide_under(&settings, Some(wall))?;
+        let (removed, kept) = self.segments.split_at(choice.segments);
+        Ok(Some(RetentionPreview {
+            start: kept.first().map_or(self.log_end, |first| first.base().max(self.log_start)),
+            removed_bytes: removed.iter().map(|segment| u64::from(segment.size())).sum(),
+            log_bytes: self.bytes(),
+        }))
+    }
+
+    fn decide_under(&mut self, settings: &LogSettings, wall: Option<Timestamp>) -> Result<RetentionChoice, FileError> {
         let mut choice = RetentionChoice::default();
-        let settings = self.settings.clone();
         // The oldest records go first, and those are in tiered storage.
         let deletes = settings.cleanup_deletes && !self.has_offloaded();
         let (mut left, log_start) = (self.bytes(), self.log_start);

@@ -176,6 +176,7 @@ impl<'a> Leader<'a> {
             timeout_ms: TIMEOUT.as_millis() as i32,
             topics: vec![ListOffsetsTopic { name: self.topic.as_str().into(), partitions: vec![partition].into() }]
                 .into(),
+            ..Default::default()
         };
         let answer = self.peers.send(&address, &request, TIMEOUT).await?;
         let response: ListOffsetsResponse<'_> = answer.read()?;

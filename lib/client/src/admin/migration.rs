@@ -140,7 +140,7 @@ impl Admin {
                 name: name.into(),
                 partitions: epochs.into_iter().map(query).collect(),
             });
-            (*leader, ListOffsetsRequest { replica_id, isolation_level: 0, topics: topics.collect(), timeout_ms })
+            (*leader, ListOffsetsRequest { replica_id, topics: topics.collect(), timeout_ms, ..Default::default() })
         }));
         self.call_brokers(requests, read_ends).await.into_values().flatten().flatten().collect()
     }

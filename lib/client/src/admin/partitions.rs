@@ -98,7 +98,7 @@ impl Admin {
                 partitions: numbers.into_iter().map(query).collect(),
             });
             let (replica_id, topics) = (NodeId::NONE.0, topics.collect());
-            (*leader, ListOffsetsRequest { replica_id, isolation_level: 0, topics, timeout_ms })
+            (*leader, ListOffsetsRequest { replica_id, topics, timeout_ms, ..Default::default() })
         });
         let answers = self.call_brokers(requests.collect(), read_times).await;
         Ok(answers.into_values().flatten().flatten().collect())

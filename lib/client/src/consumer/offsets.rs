@@ -42,6 +42,7 @@ pub(super) async fn call(
         isolation_level: isolation as i8,
         topics: topics.collect(),
         timeout_ms: connection.server_timeout(),
+        ..Default::default()
     };
     let answer = connection.call(&request).await?;
     let response: ListOffsetsResponse<'_> = answer.read()?;

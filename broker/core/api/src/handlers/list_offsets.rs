@@ -1,6 +1,8 @@
 //! ListOffsets: looks up the offset for a timestamp, or the start or end of a log.
 //!
-//! Needs Describe on each topic.
+//! Needs Describe on each topic. With our tagged field `PreviewsRetention`, the request is for `retention`.
+
+mod retention;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,6 +34,9 @@ pub(crate) fn handle<'a>(
     request: &ListOffsetsRequest<'a>,
     budget: &mut Budget,
 ) -> Answered {
+    if request.previews_retention {
+        return retention::handle(apis, context, request, budget);
+    }
     let mut topics = Vec::new();
     // A search by time reads and decompresses a batch, so repeating a topic must not repeat the search.
     let mut searched = BTreeSet::new();
@@ -100,7 +105,7 @@ impl Referral for ListOffsetsRequest<'_> {
             partitions: topic.partitions.into_iter().map(partition).collect(),
         });
         let ListOffsetsRequest { replica_id, isolation_level, timeout_ms, .. } = *self;
-        ListOffsetsRequest { replica_id, isolation_level, topics: topics.collect(), timeout_ms }
+        ListOffsetsRequest { replica_id, isolation_level, topics: topics.collect(), timeout_ms, ..Default::default() }
     }
 
     fn read(answer: &PeerAnswer) -> Result<Vec<Self::Outcome>, PeerError> {
@@ -142,6 +147,7 @@ fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<ListedOffset>>>) 
                 timestamp: found.timestamp.0,
                 offset: found.offset.0,
                 leader_epoch: if EPOCHS <= context.version() { found.epoch.0 } else { LeaderEpoch::NONE.0 },
+                ..Default::default()
             }
         });
         ListOffsetsTopicResponse { name: topic.name, partitions: partitions.collect() }

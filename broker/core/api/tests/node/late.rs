@@ -242,7 +242,7 @@ fn list(world: &mut World, timestamps: [i64; 2]) -> Came {
         timestamp,
     });
     let topics = vec![ListOffsetsTopic { name: "orders".into(), partitions: partitions.collect() }].into();
-    world.send(&ListOffsetsRequest { replica_id: -1, isolation_level: 0, topics, timeout_ms: 2000 }, 10)
+    world.send(&ListOffsetsRequest { replica_id: -1, topics, timeout_ms: 2000, ..Default::default() }, 10)
 }
 
 fn listed(bytes: &[u8]) -> Vec<(ErrorCode, i64)> {

@@ -1,6 +1,7 @@
 //! Reading a partition's log for clients: records, offsets, epochs and producers.
 
 mod published;
+mod retention;
 mod search;
 
 use std::sync::Arc;

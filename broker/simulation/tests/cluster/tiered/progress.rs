@@ -105,7 +105,8 @@ fn the_metrics_show_a_hanging_store() {
     for _ in 0..3 {
         let partitions = vec![ListOffsetsPartition { timestamp: 0, ..Default::default() }].into();
         let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }].into();
-        archive.ask(&ListOffsetsRequest { replica_id: -1, isolation_level: 0, topics, timeout_ms: 1000 }, 11).unwrap();
+        let request = ListOffsetsRequest { replica_id: -1, topics, timeout_ms: 1000, ..Default::default() };
+        archive.ask(&request, 11).unwrap();
     }
     assert_eq!((metrics(&archive).readers_idle, metrics(&archive).queued_reads), (0.0, 0));
     archive.write(20);

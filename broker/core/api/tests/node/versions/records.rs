@@ -85,7 +85,8 @@ fn offsets_and_producers(law: &mut Law) {
             let partition = ListOffsetsPartition { partition_index: 0, current_leader_epoch, timestamp };
             let topic = ListOffsetsTopic { name: NAMES[place].into(), partitions: vec![partition].into() };
             let isolation_level = if 2 <= version { isolation } else { 0 };
-            ListOffsetsRequest { replica_id: -1, isolation_level, topics: vec![topic].into(), timeout_ms: 9 }
+            let topics = vec![topic].into();
+            ListOffsetsRequest { replica_id: -1, isolation_level, topics, timeout_ms: 9, ..Default::default() }
         };
         let mut all: Vec<_> = (-6..=0).map(|timestamp| ask(0, timestamp, -1, 1)).collect();
         all.extend([ask(0, -1, 99, 0), ask(1, -1, -1, 0)]);

@@ -19,18 +19,35 @@ pub struct ListOffsetsRequest<'a> {
     pub topics: Array<'a, ListOffsetsTopic<'a>>,
     /// Versions 10+, ignorable.
     pub timeout_ms: i32,
+    /// Versions 6+, tag 10000 in 6+, ignorable.
+    pub previews_retention: bool,
+    /// Versions 6+, tag 10001 in 6+, ignorable.
+    pub retention_ms: i64,
+    /// Versions 6+, tag 10002 in 6+, ignorable.
+    pub retention_bytes: i64,
 }
 
 impl<'a> Element<'a> for ListOffsetsRequest<'a> {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             replica_id: reader.int32()?,
             isolation_level: if form.version >= 2 { reader.int8()? } else { 0 },
             topics: reader.array(form)?,
             timeout_ms: if form.version >= 10 { reader.int32()? } else { 0 },
+            previews_retention: false,
+            retention_ms: 0,
+            retention_bytes: 0,
         };
         if form.flexible {
-            reader.skip_tags()?;
+            reader.tags(|tag, reader| {
+                match tag {
+                    10000 => value.previews_retention = reader.bool()?,
+                    10001 => value.retention_ms = reader.int64()?,
+                    10002 => value.retention_bytes = reader.int64()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?;
         }
         Ok(value)
     }
@@ -47,7 +64,25 @@ impl<'a> Element<'a> for ListOffsetsRequest<'a> {
             writer.int32(self.timeout_ms);
         }
         if form.flexible {
-            writer.unsigned_varint(0);
+            let mut tags = writer.tags();
+            if self.previews_retention {
+                tags.field(10000, |writer| {
+                    writer.bool(self.previews_retention);
+                    Ok(())
+                })?;
+            }
+            if self.retention_ms != 0 {
+                tags.field(10001, |writer| {
+                    writer.int64(self.retention_ms);
+                    Ok(())
+                })?;
+            }
+            if self.retention_bytes != 0 {
+                tags.field(10002, |writer| {
+                    writer.int64(self.retention_bytes);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }

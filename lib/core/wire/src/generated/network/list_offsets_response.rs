@@ -88,25 +88,46 @@ pub struct ListOffsetsPartitionResponse {
     pub offset: i64,
     /// Versions 4+, default -1.
     pub leader_epoch: i32,
+    /// Versions 6+, tag 10000 in 6+, default -1, ignorable.
+    pub removed_bytes: i64,
+    /// Versions 6+, tag 10001 in 6+, default -1, ignorable.
+    pub log_bytes: i64,
 }
 
 impl Default for ListOffsetsPartitionResponse {
     fn default() -> Self {
-        Self { partition_index: 0, error_code: 0, timestamp: -1, offset: -1, leader_epoch: -1 }
+        Self {
+            partition_index: 0,
+            error_code: 0,
+            timestamp: -1,
+            offset: -1,
+            leader_epoch: -1,
+            removed_bytes: -1,
+            log_bytes: -1,
+        }
     }
 }
 
 impl<'a> Element<'a> for ListOffsetsPartitionResponse {
     fn decode(reader: &mut Reader<'a>, form: Form) -> Result<Self, WireError> {
-        let value = Self {
+        let mut value = Self {
             partition_index: reader.int32()?,
             error_code: reader.int16()?,
             timestamp: reader.int64()?,
             offset: reader.int64()?,
             leader_epoch: if form.version >= 4 { reader.int32()? } else { -1 },
+            removed_bytes: -1,
+            log_bytes: -1,
         };
         if form.flexible {
-            reader.skip_tags()?;
+            reader.tags(|tag, reader| {
+                match tag {
+                    10000 => value.removed_bytes = reader.int64()?,
+                    10001 => value.log_bytes = reader.int64()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?;
         }
         Ok(value)
     }
@@ -122,7 +143,19 @@ impl<'a> Element<'a> for ListOffsetsPartitionResponse {
             return Err(form.lacks("ListOffsetsResponse", "ListOffsetsPartitionResponse.LeaderEpoch"));
         }
         if form.flexible {
-            writer.unsigned_varint(0);
+            let mut tags = writer.tags();
+            if self.removed_bytes != -1 {
+                tags.field(10000, |writer| {
+                    writer.int64(self.removed_bytes);
+                    Ok(())
+                })?;
+            }
+            if self.log_bytes != -1 {
+                tags.field(10001, |writer| {
+                    writer.int64(self.log_bytes);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }
