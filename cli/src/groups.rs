@@ -41,7 +41,7 @@ pub(crate) enum Action {
     },
     /// Show the offsets and the lag of groups, or their members.
     Describe(Describe),
-    /// Move the offsets of a group that has no members. Shows a preview unless --execute is given.
+    /// Move the offsets of a group that has no members. Shows a preview, and asks on a terminal.
     #[command(visible_alias = "reset")]
     ResetOffsets(reset::Reset),
     /// Delete a group's offsets for a topic.
@@ -164,7 +164,7 @@ async fn describe(admin: &mut Admin, options: Describe, output: Output) -> Resul
             let (own, total) = lag_rows(admin, id, group).await?;
             let members = count(group.members.len(), "member");
             let id = cell(&json!(id));
-            output.remark(&format!("group {id} is {} with {members}; its total lag is {total}", group.state));
+            output.remark(&format!("group {id} is {} with {members}; {total}", group.state));
             rows.extend(own);
         }
         let table =
@@ -179,8 +179,8 @@ fn member_row(group: &str, member: &GroupMember) -> Value {
     json!([group, member.id, member.instance_id, member.host, member.client_id, partitions])
 }
 
-/// Returns a row for each partition that a group reads or has an offset for, and the total lag.
-pub(crate) async fn lag_rows(admin: &mut Admin, id: &str, group: &Group) -> Result<(Vec<Value>, i64)> {
+/// Returns a row for each partition that a group reads or has an offset for, and a clause about the total lag.
+pub(crate) async fn lag_rows(admin: &mut Admin, id: &str, group: &Group) -> Result<(Vec<Value>, String)> {
     let committed = admin.offsets_of_group(id, group.is_share()).await?;
     let mut owners: BTreeMap<&PartitionName, Option<&GroupMember>> =
         committed.keys().map(|name| (name, None)).collect();
@@ -193,15 +193,25 @@ pub(crate) async fn lag_rows(admin: &mut Admin, id: &str, group: &Group) -> Resu
     let led = topics::partitions(&found).filter(|(name, one)| one.leader != NodeId::NONE && owners.contains_key(name));
     let led: Vec<PartitionName> = led.map(|(name, _)| name).collect();
     let ends = admin.offsets(&led, OffsetQuery::Edge(Edge::End)).await?;
-    let mut total: i64 = 0;
+    // The topics' other partitions count too: a consumer that fails on the first record leaves no offset.
+    let all = topics::partitions(&found).filter(|(name, _)| !owners.contains_key(name)).count() + owners.len();
+    let (mut total, mut known) = (0_i64, 0);
     let mut rows = Vec::new();
     for (name, owner) in owners {
         let (current, end) = (committed.get(name).map(|offset| offset.0), ends.get(name).map(|offset| offset.0));
         let lag = current.zip(end).map(|(current, end)| end - current);
-        total = total.saturating_add(lag.unwrap_or(0));
+        // An offset beyond the end is not valid, so auto.offset.reset decides where the group continues.
+        if let Some(lag) = lag.filter(|lag| 0 <= *lag).or(end.filter(|end| *end == 0)) {
+            (total, known) = (total.saturating_add(lag), known + 1);
+        }
         let (client, host, member) = (owner.map(|m| &m.client_id), owner.map(|m| &m.host), owner.map(|m| &m.id));
         rows.push(json!([id, name.0, name.1, current, end, lag, client, host, member]));
     }
+    let total = match known {
+        0 => "its lag is not known".to_owned(),
+        _ if known == all => format!("its total lag is {total}"),
+        _ => format!("its lag is {total} in {known} of {all} partitions, and not known in the others"),
+    };
     Ok((rows, total))
 }
 

@@ -1,7 +1,9 @@
 //! `ottla groups reset-offsets`: computes a group's new offsets, shows them beside the old ones, and commits them on request.
+//! On a terminal it asks. The sentences of its preview are those of the console.
 
 mod file;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -10,12 +12,15 @@ use clap::Args;
 use ottla_client::admin::groups::Group;
 use ottla_client::admin::reset;
 use ottla_client::{Admin, Edge};
+use ottla_observer::reset::{consequences, shift, topic_ids};
 use ottla_vocabulary::{Offset, Timestamp};
 use serde_json::json;
 
 use super::{OneGroup, ensure_idle, select};
 use crate::output::{Output, Table};
-use crate::values;
+use crate::{confirm, values};
+
+const DONE: &str = "the offsets were reset";
 
 /// Options of `ottla groups reset-offsets`.
 #[derive(Debug, Args)]
@@ -30,10 +35,10 @@ pub(crate) struct Reset {
     all_topics: bool,
     #[command(flatten)]
     to: Destination,
-    /// Commit the new offsets.
+    /// Commit the new offsets without asking.
     #[arg(long)]
     pub(crate) execute: bool,
-    /// Only show the new offsets (the default).
+    /// Only show the new offsets. This is the default without a terminal.
     #[arg(long, conflicts_with = "execute")]
     dry_run: bool,
 }
@@ -65,53 +70,109 @@ struct Destination {
     from_file: Option<PathBuf>,
 }
 
-/// Shows the new offsets, and commits them with `--execute`.
+/// The new offsets, with the facts that they stand on.
+struct Plan {
+    resets: Vec<reset::Reset>,
+    topic_ids: BTreeMap<String, String>,
+    is_share: bool,
+}
+
+/// Shows the new offsets, and commits them with `--execute` or if the user agrees.
 pub(super) async fn run(admin: &mut Admin, options: &Reset, output: Output) -> Result<()> {
     let id = options.group.name();
-    let resets = apply(admin, options).await?;
+    if options.execute || options.dry_run || !confirm::is_possible(output) {
+        show(id, &apply(admin, options).await?, output);
+        output.remark(if options.execute { DONE } else { "this is a preview; add --execute to reset the offsets" });
+        return Ok(());
+    }
+    let to = options.to.read(id)?;
+    let mut seen = Plan::observe(admin, options, &to).await?;
+    loop {
+        show(id, &seen.resets, output);
+        if let Err(obstacle) = ensure_idle(admin, id).await {
+            output.remark(&format!("this is a preview: {obstacle:#}"));
+            return Ok(());
+        }
+        if !confirm::is_approved("Move the offsets?", output)? {
+            output.remark("the offsets were not changed");
+            return Ok(());
+        }
+        let now = Plan::observe(admin, options, &to).await?;
+        if seen.holds_in(&now) {
+            seen.commit(admin, id).await?;
+            output.remark(DONE);
+            return Ok(());
+        }
+        output.remark(
+            "the group or its topics have changed since the preview, so nothing was done; this is the new preview",
+        );
+        seen = now;
+    }
+}
+
+/// Returns the new offsets, and commits them with `--execute`. It never asks.
+pub(crate) async fn apply(admin: &mut Admin, options: &Reset) -> Result<Vec<reset::Reset>> {
+    let id = options.group.name();
+    let plan = Plan::observe(admin, options, &options.to.read(id)?).await?;
+    if options.execute {
+        plan.commit(admin, id).await?;
+    }
+    Ok(plan.resets)
+}
+
+fn show(id: &str, resets: &[reset::Reset], output: Output) {
     let rows = resets.iter().map(|reset::Reset { partition, old, new, end, .. }| {
         let old = old.map(|old| old.0);
         json!([id, partition.0, partition.1, old, new.0, old.map(|old| new.0 - old), end.0 - new.0])
     });
     output.table(&Table::new("group topic partition current-offset new-offset change new-lag", rows), "");
-    if resets.iter().any(|one| one.is_clamped) {
-        output.remark("offsets outside of a partition were moved to its nearer end");
+    for (severity, text) in consequences(resets, 0) {
+        output.remark(&format!("{}: {text}", severity.label()));
     }
-    output.remark(if options.execute {
-        "the offsets were reset"
-    } else {
-        "this is a preview; add --execute to reset the offsets"
-    });
-    Ok(())
 }
 
-/// Returns the new offsets, and commits them with `--execute`.
-pub(crate) async fn apply(admin: &mut Admin, options: &Reset) -> Result<Vec<reset::Reset>> {
-    let id = options.group.name();
-    let group = admin.group(id).await?;
-    let is_share = group.as_ref().is_some_and(Group::is_share);
-    let (current, to) = (admin.offsets_of_group(id, is_share).await?, options.to.read(id)?);
-    let partitions = match &to {
-        reset::Destination::Each(offsets) => offsets.keys().cloned().collect(),
-        _ if options.all_topics => current.keys().cloned().collect(),
-        _ => select(admin, &options.topic).await?,
-    };
-    ensure!(!partitions.is_empty(), "group {id} has no offsets; check its name, or name a topic with --topic");
-    let resets = match admin.plan_reset(&current, &partitions, &to).await {
-        // Hints are chosen by the client's error.
-        Err(reset::ResetError::Client(error)) => return Err(error.into()),
-        planned => planned?,
-    };
-    if options.execute {
+impl Plan {
+    async fn observe(admin: &mut Admin, options: &Reset, to: &reset::Destination) -> Result<Plan> {
+        let id = options.group.name();
+        let group = admin.group(id).await?;
+        let is_share = group.as_ref().is_some_and(Group::is_share);
+        let current = admin.offsets_of_group(id, is_share).await?;
+        let partitions = match to {
+            reset::Destination::Each(offsets) => offsets.keys().cloned().collect(),
+            _ if options.all_topics => current.keys().cloned().collect(),
+            _ => select(admin, &options.topic).await?,
+        };
+        ensure!(!partitions.is_empty(), "group {id} has no offsets; check its name, or name a topic with --topic");
+        let topic_ids = topic_ids(admin, partitions.iter()).await?;
+        let resets = match admin.plan_reset(&current, &partitions, to).await {
+            // Hints are chosen by the client's error.
+            Err(reset::ResetError::Client(error)) => return Err(error.into()),
+            planned => planned?,
+        };
+        if group.is_none() && current.is_empty() {
+            crate::print::print_error(&format!("note: the group {id} is new; `ottla groups` lists the existing ones"));
+        }
+        Ok(Plan { resets, topic_ids, is_share })
+    }
+
+    /// Returns true if these new offsets still have the effect that was shown. Records may have been added since.
+    fn holds_in(&self, now: &Plan) -> bool {
+        let holds = |(seen, now): (&reset::Reset, &reset::Reset)| {
+            (&seen.partition, seen.old) == (&now.partition, now.old)
+                && (now.start..=now.end).contains(&seen.new)
+                && shift(seen) == shift(&reset::Reset { new: seen.new, ..now.clone() })
+        };
+        self.topic_ids == now.topic_ids
+            && self.resets.len() == now.resets.len()
+            && self.resets.iter().zip(&now.resets).all(holds)
+    }
+
+    async fn commit(&self, admin: &mut Admin, id: &str) -> Result<()> {
         ensure_idle(admin, id).await?;
-        let new = resets.iter().map(|one| (one.partition.clone(), one.new)).collect();
-        let set = admin.set_offsets_of_group(id, is_share, &new).await;
-        set.with_context(|| format!("cannot set the offsets of group {id}"))?;
+        let new = self.resets.iter().map(|one| (one.partition.clone(), one.new)).collect();
+        let set = admin.set_offsets_of_group(id, self.is_share, &new).await;
+        set.with_context(|| format!("cannot set the offsets of group {id}"))
     }
-    if group.is_none() && current.is_empty() {
-        crate::print::print_error(&format!("note: the group {id} is new; `ottla groups` lists the existing ones"));
-    }
-    Ok(resets)
 }
 
 impl Destination {

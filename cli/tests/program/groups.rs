@@ -6,6 +6,22 @@ use ottla_test_cluster::until;
 use crate::shell::Shell;
 
 #[test]
+#[ignore = "needs script"]
+fn a_terminal_is_asked_again_if_the_group_has_moved_since_the_preview() {
+    let (shell, _broker) = Shell::with_broker(&[]);
+    shell.run("seq 100 | ottla produce a; ottla groups reset g --topic a --to-offset 20 --execute");
+    let dialog = shell.run(
+        "asked() { until [ $(grep -c 'Move the offsets?' seen) = $1 ]; do sleep 0.1; done; }; touch seen
+         { asked 1; ottla groups reset g --topic a --to-offset 95 --execute >&2; echo y; asked 2; echo y; } |
+         script --quiet --flush --return --command 'ottla groups reset g --topic a --to-offset 77' seen",
+    );
+    for words in ["skips 57 messages", "nothing was done", "reads 18 messages again", "the offsets were reset"] {
+        assert!(dialog.contains(words), "{dialog}");
+    }
+    assert_eq!(shell.cells("ottla groups describe g", "currentOffset"), "77");
+}
+
+#[test]
 fn offsets_are_previewed_and_reset_but_not_under_a_running_member() {
     let (shell, _broker) = Shell::with_broker(&[]);
     shell.run("seq 0 9 | ottla produce a");

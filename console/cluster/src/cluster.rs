@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use ottla_advice::cluster::FILLING_SOON;
 use ottla_advice::zones::Price;
-use ottla_client::{Admin, Settings};
+use ottla_client::{Admin, ClientError, Settings};
 use ottla_crds::Part;
 use ottla_crds::kafka::KafkaStatus;
 use ottla_http::StatusCode;
@@ -20,11 +21,11 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 
 use crate::history::History;
-use crate::image::Image;
+use crate::image::{Directory, Image};
 use crate::journal::Journal;
 use crate::kubernetes::Platform;
 use crate::services::Services;
-use crate::survey::{Samples, Survey};
+use crate::survey::{Samples, Survey, choose};
 use crate::{Problem, Tried, View, Visitor};
 
 /// The pause between rounds while somebody looks. Each `ITEMS_PER_PAUSE` partitions and groups add as much again.
@@ -40,7 +41,7 @@ const ATTENTION: Duration = Duration::from_secs(20);
 /// The longest round. Each request has its own timeout; this bounds their sum.
 const ROUND_MAX: Duration = Duration::from_secs(90);
 
-/// A round that has run for this long makes the image count as stale.
+/// A round that has run this much longer than the one before makes the image count as stale.
 const ROUND_LATE: Duration = Duration::from_secs(10);
 
 /// The waits of a request: for the first image, for one that replaces an idle one, and for one that shows a change.
@@ -108,6 +109,8 @@ struct Demand {
     has_changed: bool,
     /// The beginning of the round in progress.
     running_since: Option<Instant>,
+    /// The duration of the last round. Each round waits for the nodes that hang.
+    took: Duration,
 }
 
 impl Connection {
@@ -123,7 +126,34 @@ impl Connection {
 impl Cluster {
     /// Starts observing with the console's own credentials. It must be called within a Tokio runtime.
     pub fn start(settings: ClusterSettings, connection: Connection) -> Arc<Cluster> {
-        let cluster = Arc::new(Cluster {
+        let cluster = Cluster::new(settings, connection);
+        tokio::spawn(Box::pin(observe(Arc::downgrade(&cluster), Arc::clone(&cluster.wake))));
+        cluster
+    }
+
+    /// Observes a cluster once, for `ottla status`.
+    ///
+    /// # Errors
+    /// If no broker tells the brokers and the topics.
+    pub async fn observe_once(settings: ClusterSettings, connection: Connection) -> Result<View, ClientError> {
+        let (cluster, mut survey) = (Cluster::new(settings, connection), Survey::default());
+        survey.is_thorough = true;
+        let mut image = Box::pin(survey.round(&cluster, &Image::default(), PAUSE_WATCHED, false)).await?;
+        // Only a second round shows if the writes go on, and if a small lag is more than transaction markers.
+        let may_fill = |Directory { facts, written, .. }: &Directory| {
+            facts.space.is_some_and(|(_, free)| (free as f64) < written[0].max(written[1]) * FILLING_SOON)
+        };
+        let (must_wait, must_sample) = (image.directories.iter().any(may_fill), choose(&image).iter().any(|one| one.1));
+        if must_wait || must_sample {
+            drop(timeout(FIRST_WAIT, Box::pin(survey.sample_groups(&image, &cluster.samples))).await);
+            tokio::time::sleep(PAUSE_WATCHED * u32::from(must_wait)).await;
+            image = Box::pin(survey.round(&cluster, &image, PAUSE_WATCHED, false)).await?;
+        }
+        Ok(View { cluster, image: Arc::new(image), sight: None, problem: None })
+    }
+
+    fn new(settings: ClusterSettings, connection: Connection) -> Arc<Cluster> {
+        Arc::new(Cluster {
             name: settings.name.clone(),
             settings: Mutex::new(Arc::new(settings)),
             journal: Arc::new(Journal::new(&connection.bootstrap, connection.settings.clone())),
@@ -134,9 +164,7 @@ impl Cluster {
             parts: Mutex::default(),
             history: Mutex::default(),
             samples: Mutex::default(),
-        });
-        tokio::spawn(Box::pin(observe(Arc::downgrade(&cluster), Arc::clone(&cluster.wake))));
-        cluster
+        })
     }
 
     /// Returns its name in addresses.
@@ -170,6 +198,13 @@ impl Cluster {
             _ => return None,
         };
         Some(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "reach the cluster", answer, remedy))
+    }
+
+    /// Returns the address of each listener for clients, if an operator runs it. The console then uses another listener.
+    pub fn client_listeners(&self) -> Option<String> {
+        let status = KafkaStatus::decode(&self.platform()?.facts().kafka.as_ref()?.status());
+        let addresses = status.listeners.into_iter().flatten().filter_map(|listener| listener.bootstrap_servers);
+        Some(Vec::from_iter(addresses).join("\n"))
     }
 
     /// Replaces the cause of a failure to reach the cluster, if that is hibernation.
@@ -217,12 +252,18 @@ impl Cluster {
         }
         self.wait_for_round(None, FIRST_WAIT).await;
         let Latest { image, failure, .. } = self.latest.borrow().clone();
-        let is_late = self.demand.lock().running_since.is_some_and(|since| ROUND_LATE < since.elapsed());
+        let Demand { running_since, took, .. } = *self.demand.lock();
+        let is_late = running_since.is_some_and(|since| took + ROUND_LATE < since.elapsed());
         let problem = failure.or_else(|| is_late.then(slow));
         let explain = |problem| self.explain(problem);
         let Some(image) = image else { return Err(explain(problem.unwrap_or_else(slow))) };
         let (sight, doubt) = Box::pin(visitor.sight(&image, problem.is_some())).await.map_err(explain)?;
         Ok(View { cluster: Arc::clone(self), image, sight, problem: problem.or(doubt).map(explain) })
+    }
+
+    /// Drops the samples of a group whose offsets were moved, so that the move does not count as reading.
+    pub fn forget_samples(&self, group: &str) {
+        self.samples.lock().0.remove(group);
     }
 
     /// Observes the cluster at once, and waits briefly for the result. Call it after a change.
@@ -280,7 +321,10 @@ impl Cluster {
         let pause = if is_watched { PAUSE_WATCHED * (1 + items / ITEMS_PER_PAUSE) as u32 } else { PAUSE_IDLE };
         let pause = pause.min(PAUSE_IDLE);
         let round = Box::pin(survey.round(self, &before, pause, has_changed));
-        let result = timeout(ROUND_MAX, round).await.unwrap_or_else(|_| Err(slow())).map(Arc::new);
+        let result = timeout(ROUND_MAX, round)
+            .await
+            .map_or_else(|_| Err(slow()), |read| read.tried("observe the cluster"))
+            .map(Arc::new);
         result.iter().for_each(|image| self.journal.notice_changes(&before, image));
         drop(before);
         match &result {
@@ -291,6 +335,7 @@ impl Cluster {
             Err(_) => {}
         }
         self.demand.lock().running_since = None;
+        self.demand.lock().took = began.elapsed();
         self.latest.send_modify(|latest| {
             (latest.began, latest.failure) = (Some(began), result.as_ref().err().cloned());
             latest.image = result.as_ref().ok().cloned().or(latest.image.take());

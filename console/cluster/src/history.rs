@@ -79,10 +79,18 @@ impl History {
         let steps = step - std::mem::replace(&mut self.last, step);
         let topics = || image.topics.iter().filter(|topic| !topic.is_internal);
         let rates = topics().map(|topic| (&topic.name, topic.messages_per_second.unwrap_or(0.0) as f32, true));
-        self.written.push(steps, rates.clone().fold(0.0, |sum, (_, rate, _)| sum + rate));
+        // A sum that lacks the part of some broker is not known.
+        let base = |is_known: bool| if is_known { 0.0 } else { f32::NAN };
+        let do_all_answer = image.brokers.iter().all(|broker| !image.is_silent(broker.id));
+        self.written.push(steps, rates.clone().fold(base(do_all_answer), |sum, (_, rate, _)| sum + rate));
         self.topics.push(steps, rates.collect(), TOPICS_MAX);
         let lags = image.groups.iter().filter_map(|group| Some((&group.id, Lag::total(group.readings.iter())?)));
-        self.read.push(steps, lags.clone().fold(0.0, |sum, (_, lag)| sum + lag.read_per_second as f32));
+        self.read.push(
+            steps,
+            lags.clone().fold(base(image.groups_gap.is_none()), |sum, (_, lag)| {
+                sum + lag.rates.unwrap_or_default().read as f32
+            }),
+        );
         let waits = lags.map(|(id, lag)| {
             (id, lag.time.map_or(f32::NAN, |time| time.as_secs_f32()), lag.direction != Direction::Stopped)
         });

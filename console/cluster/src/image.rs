@@ -3,14 +3,15 @@
 //! A partition takes 32 bytes, because partitions with the same leader and replicas share one [`Placement`]. Facts that
 //! need more than the right to describe a topic are private here, and the view hands them out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 pub use ottla_advice::cluster::{Partition as Placement, TopicSettings};
+pub use ottla_advice::group::Rates;
 use ottla_advice::zones::{BrokerSettings, Traffic};
 use ottla_advice::{ClusterFacts, PartitionName, Report};
-use ottla_client::admin::members::{MetadataLog, Reassignment};
+use ottla_client::admin::members::Reassignment;
 use ottla_vocabulary::{NodeId, Offset, Timestamp, TopicId};
 use serde::Serialize;
 use ts_rs::TS;
@@ -33,8 +34,9 @@ pub(crate) struct Image {
     pub(crate) topics: Vec<Topic>,
     /// Sorted by id.
     pub(crate) groups: Vec<Group>,
+    /// The groups whose small lag is known to be more than transaction markers.
+    pub(crate) examined: BTreeSet<Arc<str>>,
     pub(crate) directories: Vec<Directory>,
-    pub(crate) metadata_log: Option<MetadataLog>,
     pub(crate) reassignments: BTreeMap<PartitionName, Reassignment>,
     /// The facts for the advice, except the topics and the directories.
     pub(crate) facts: ClusterFacts,
@@ -93,6 +95,8 @@ pub struct Partition {
     /// The last known start of its log and high watermark; negative if there is none.
     pub(crate) start: Offset,
     pub(crate) end: Offset,
+    /// True if its leader told the end in this round.
+    pub(crate) is_fresh: bool,
     /// The size of its largest replica.
     pub(crate) bytes: u64,
     pub(crate) bytes_per_second: f32,
@@ -120,14 +124,10 @@ pub struct Directory {
     pub replicas: usize,
     /// Their size.
     pub bytes: u64,
-    /// The net change of `bytes` per second, after retention and compaction, averaged over up to an hour; `None` during
-    /// the first minute.
-    pub growth_per_second: Option<f64>,
     /// The future replicas that are being copied here, with their bytes so far.
     pub arriving: Vec<(PartitionName, u64)>,
-    pub(crate) net_rate: f64,
-    pub(crate) seen_since: Timestamp,
-    pub(crate) grown_at: Option<Timestamp>,
+    /// The bytes that were appended per second, in the last five minutes and in the last hour.
+    pub(crate) written: [f64; 2],
 }
 
 /// A group of any type. Its offsets are reached through [`GroupLag`](crate::GroupLag).
@@ -145,6 +145,8 @@ pub struct Group {
     pub coordinator: NodeId,
     /// The last time at which the console saw it with members.
     pub had_members_at: Option<Timestamp>,
+    /// The topics that its members are assigned; `None` if they must be asked for.
+    pub(crate) assigned: Option<Vec<Arc<str>>>,
     /// Sorted by topic.
     pub(crate) readings: Vec<Reading>,
 }
@@ -154,13 +156,19 @@ pub struct Group {
 pub struct Reading {
     /// The topic.
     pub topic: Arc<str>,
-    /// The committed offsets, sorted by partition. For a share group, they are the start offsets.
+    /// The committed offset of each partition, or -1 if it has none. For a share group, they are the start offsets.
     pub commits: Box<[(i32, Offset)]>,
     /// The lag.
     pub lag: Lag,
+    /// True if the commits were read in this round.
+    pub(crate) is_fresh: bool,
     pub(crate) seen_since: Timestamp,
-    /// The lag at an earlier commit, with which later ones are compared. In between, the lag of every consumer grows.
-    pub(crate) reference: Option<(Timestamp, u64)>,
+    /// The last time at which an offset moved, if the group has had no members since before then.
+    pub(crate) stepped_at: Option<Timestamp>,
+    /// The commit in the partition with the longest wait.
+    pub(crate) slowest: (i32, Offset),
+    /// The lag and `slowest` at an earlier commit, with which later ones are compared. Between commits, every lag grows.
+    pub(crate) reference: Option<(Timestamp, u64, (i32, Offset))>,
     /// The result of the last such comparison.
     pub(crate) is_shrinking: Option<bool>,
 }
@@ -168,15 +176,13 @@ pub struct Reading {
 /// The lag of a group in one topic or several.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Lag {
-    /// The offsets between the commits and the ends.
-    pub messages: u64,
+    /// The offsets between the commits and the ends; `None` if a leader or the coordinator did not answer.
+    pub messages: Option<u64>,
     /// The time that the oldest unread message has waited, to within a fifth; `None` if it is not known yet.
     pub time: Option<Duration>,
-    /// The messages that are committed per second.
-    pub read_per_second: f64,
-    /// The messages that are written per second to the same partitions.
-    pub written_per_second: f64,
-    /// The last time at which the console saw an offset move.
+    /// The messages per second; `None` until they were counted twice.
+    pub rates: Option<Rates>,
+    /// The last time at which the console saw a consumer commit.
     pub moved_at: Option<Timestamp>,
     /// The trend.
     pub direction: Direction,
@@ -189,10 +195,12 @@ pub enum Direction {
     /// No message has waited long.
     #[default]
     KeepsUp,
-    /// It is behind, and has not been watched long enough to tell more.
-    Unknown,
     /// It is behind, and reads faster than messages arrive.
     CatchingUp,
+    /// Its lag is not known, or it has not been watched long enough.
+    Unknown,
+    /// Messages wait only in partitions without a commit, where the group may have skipped them.
+    Uncommitted,
     /// It is behind, and has no members.
     Stopped,
     /// It is behind, and reads no faster than messages arrive.
@@ -214,6 +222,14 @@ pub enum Trouble {
 }
 
 impl Image {
+    pub(crate) fn is_silent(&self, broker: NodeId) -> bool {
+        self.facts
+            .brokers
+            .known()
+            .and_then(|brokers| brokers.value.get(&broker))
+            .is_some_and(|one| one.silence.is_some())
+    }
+
     pub(crate) fn partitions(&self) -> usize {
         self.topics.iter().map(|topic| topic.partitions.len()).sum()
     }
@@ -245,7 +261,7 @@ impl Topic {
 impl Partition {
     /// Returns a partition whose log has not been measured yet.
     pub(crate) fn new(placement: Arc<Placement>) -> Partition {
-        Partition { placement, start: Offset(-1), end: Offset(-1), bytes: 0, bytes_per_second: 0.0 }
+        Partition { placement, start: Offset(-1), end: Offset(-1), is_fresh: false, bytes: 0, bytes_per_second: 0.0 }
     }
 
     /// Returns the last known start of its log.
@@ -284,11 +300,11 @@ impl Lag {
     /// Returns the lag over several topics: the sums, the longest wait and the worst trend. `None` without any.
     pub(crate) fn total<'a>(readings: impl Iterator<Item = &'a Reading>) -> Option<Lag> {
         readings.map(|reading| reading.lag).reduce(|one, other| Lag {
-            messages: one.messages.saturating_add(other.messages),
-            // A topic without lag must not make an unknown wait look like none.
-            time: one.time.max(other.time).filter(|time| !time.is_zero() || one.time == other.time),
-            read_per_second: one.read_per_second + other.read_per_second,
-            written_per_second: one.written_per_second + other.written_per_second,
+            messages: one.messages.zip(other.messages).map(|(one, other)| one.saturating_add(other)),
+            // A topic that keeps up must not hide an unknown wait.
+            time: one.time.max(other.time).filter(|time| BEHIND <= *time || one.time.and(other.time).is_some()),
+            rates: (one.rates.zip(other.rates))
+                .map(|(one, other)| Rates { written: one.written + other.written, read: one.read + other.read }),
             moved_at: one.moved_at.max(other.moved_at),
             direction: one.direction.max(other.direction),
         })

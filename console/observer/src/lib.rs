@@ -26,7 +26,6 @@ use ottla_client::relay::Relay;
 use ottla_client::{Admin, ClientError, Settings};
 use ottla_vocabulary::Timestamp;
 
-pub use cluster::{Observation, is_balance_meaningful};
 pub use conditions::conditions;
 
 /// The keys behind [`TopicSettings`].

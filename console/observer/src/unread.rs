@@ -1,4 +1,4 @@
-//! Reads the header of the batch at each committed offset: how long it has waited, and how large its records are.
+//! Reads the first unread record of each partition: how long it has waited, and how large the records near it are.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,6 +20,9 @@ const PARTITIONS_MAX: usize = 128;
 
 /// The fetches from one leader. Partitions with large batches need one each, so this bounds the traffic.
 const FETCHES_MAX: usize = 64;
+
+/// The most that one batch may expand to. Its records are only skimmed, so this bounds the time and not the memory.
+const BATCH_BYTES_MAX: u64 = 100 << 20;
 
 const LIMITS: FetchLimits = FetchLimits {
     isolation: Isolation::ReadUncommitted,
@@ -44,8 +47,8 @@ impl Observer {
     ) -> BTreeMap<PartitionName, Seen<Option<Unread>>> {
         let mut by_leader: BTreeMap<NodeId, Vec<Wanted>> = BTreeMap::new();
         for (name, position) in lagging {
-            let (Ok(route), Some(committed)) = (self.relay.route(name), position.committed) else { continue };
-            let wanted = Wanted { route, from: committed.max(position.start), end: position.end };
+            let Ok(route) = self.relay.route(name) else { continue };
+            let wanted = Wanted { route, from: position.next(), end: position.end };
             by_leader.entry(wanted.route.leader).or_default().push(wanted);
         }
         let (mut found, mut failure) = (BTreeMap::new(), None);
@@ -100,20 +103,28 @@ impl Wanted {
     /// Returns what a fetch shows, or `None` if another fetch is needed.
     fn read(&mut self, found: &Found) -> Result<Option<Option<Unread>>, String> {
         let Found::Batches(fetched) = found else { return Err("the log was truncated".to_owned()) };
-        let visible = match fetched.visible(&mut Decompressor::new()) {
+        let mut decompressor = Decompressor::new();
+        let visible = match fetched.visible(&mut decompressor) {
             Ok(visible) => visible,
             Err(BatchError::Partial { .. }) => return Ok(None),
             Err(error) => return Err(error.to_string()),
         };
-        let headers = visible.batches.iter().map(|batch| batch.header()).filter(|header| 0 < header.records_count);
-        let Some(first) = headers.clone().next().filter(|header| header.base_offset < self.end) else {
+        let mut records = visible.batches.iter().filter_map(|batch| {
+            batch.find_record(&mut decompressor, i32::MAX, BATCH_BYTES_MAX, |offset, _| self.from <= offset).transpose()
+        });
+        let first = records.next().transpose().map_err(|error| error.to_string())?;
+        let Some((offset, written)) = first.filter(|(offset, _)| *offset < self.end) else {
             self.from = visible.next.map_or(self.from, |next| next.offset);
             return Ok((self.end <= self.from).then_some(None));
         };
+        let headers = visible.batches.iter().map(|batch| batch.header()).filter(|header| 0 < header.records_count);
         let (bytes, offsets) = headers.fold((0.0, 0.0), |(bytes, offsets), header| {
             (bytes + header.batch_bytes() as f64, offsets + f64::from(header.last_offset_delta) + 1.0)
         });
-        let written = (0 <= first.max_timestamp.0).then_some(first.max_timestamp);
-        Ok(Some(Some(Unread { offset: first.base_offset.max(self.from), written, bytes_per_record: bytes / offsets })))
+        Ok(Some(Some(Unread {
+            offset,
+            written: (0 <= written.0).then_some(written),
+            bytes_per_record: bytes / offsets,
+        })))
     }
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use ottla_advice::changes::summarize;
 use ottla_audit::Action;
-use ottla_console_cluster::journal::{Contents, Difference, Entry, Subject, TOPIC, Undo};
+use ottla_console_cluster::journal::{Change, Contents, Difference, Entry, Subject, TOPIC, Undo};
 use ottla_console_cluster::kubernetes::Event;
 use ottla_console_cluster::{Call, Page, Problem, Refusal, Reply, Time, Verb, View, Window, now};
 use ottla_vocabulary::Timestamp;
@@ -63,6 +63,8 @@ struct ChangeRow {
     /// The screen and the name of the subject's page, if it still has one.
     page: Option<(String, String)>,
     differences: Vec<Difference>,
+    /// True if a missing value was not recorded, rather than not set.
+    is_one_sided: bool,
     more_differences: usize,
     command: Option<String>,
     /// The input of `put-back`, if it can be put back.
@@ -85,11 +87,13 @@ enum ChangeSource {
     Kubernetes,
 }
 
-enum Item<'a> {
-    /// An entry, and whether it is unsaved.
-    Entry(&'a Entry, bool),
-    Audited(&'a Audited),
-    Event(&'a Event),
+/// A change from any source, in the form of the journal's entries.
+struct Item<'a> {
+    entry: &'a Entry,
+    source: ChangeSource,
+    audited: Option<&'a Audited>,
+    is_unsaved: bool,
+    is_warning: bool,
 }
 
 pub(crate) fn types(types: &mut Types) {
@@ -115,12 +119,19 @@ async fn time_line(call: &Call) -> Result<Reply, Problem> {
         shown.clone().map(|(entry, _)| &**entry).filter(|entry| entry.who.is_some()).collect();
     actions.sort_by_key(|action| action.at);
     let entries = shown.filter(|(entry, _)| !is_echo(entry, &actions) && !trail.explains(entry));
-    let entries = entries.map(|(entry, unsaved)| Item::Entry(entry, *unsaved));
-    let mut items: Vec<Item<'_>> =
-        entries.chain(facts.iter().flat_map(|facts| &facts.events).map(Item::Event)).collect();
-    items.extend(trail.events.iter().rev().map(|event| Item::Audited(event)));
-    items.sort_by_key(|item| std::cmp::Reverse(item.at()));
-    let times: Vec<Timestamp> = items.iter().map(Item::at).collect();
+    let item = |entry, source| Item { entry, source, audited: None, is_unsaved: false, is_warning: false };
+    let mut items = Vec::from_iter(entries.map(|(entry, is_unsaved)| {
+        let source = if entry.who.is_some() { ChangeSource::Console } else { ChangeSource::Cluster };
+        Item { is_unsaved: *is_unsaved, ..item(entry, source) }
+    }));
+    let events = Vec::from_iter(facts.iter().flat_map(|facts| &facts.events).enumerate().map(as_entry));
+    items
+        .extend(events.iter().map(|&(ref one, is_warning)| Item { is_warning, ..item(one, ChangeSource::Kubernetes) }));
+    items.extend(
+        trail.events.iter().rev().map(|one| Item { audited: Some(one), ..item(&one.entry, ChangeSource::Audit) }),
+    );
+    items.sort_by_key(|item| std::cmp::Reverse(item.entry.at));
+    let times: Vec<Timestamp> = items.iter().map(|item| Timestamp(item.entry.at)).collect();
     let label = moment.map(|at| without_seconds(&call.zone.show(at)));
     // Entries of one millisecond get consecutive times, which may be slightly ahead of the clock.
     let until = moment.unwrap_or_else(|| times.first().copied().unwrap_or_default().max(now()));
@@ -130,9 +141,9 @@ async fn time_line(call: &Call) -> Result<Reply, Problem> {
         Some("audit") => Some(ChangeSource::Audit),
         _ => None,
     };
-    items.retain(|item| item.matches(&window) && source.is_none_or(|source| item.source() == source));
+    items.retain(|item| item.matches(&window) && source.is_none_or(|source| item.source == source));
     if let Some(moment) = moment.filter(|_| call.query("start").is_none()) {
-        window.start = items.partition_point(|item| moment < item.at()).saturating_sub(LATER_ROWS);
+        window.start = items.partition_point(|item| moment.0 < item.entry.at).saturating_sub(LATER_ROWS);
     }
     // A filter may have shortened the line since the address was made.
     if items.len() <= window.start {
@@ -140,18 +151,10 @@ async fn time_line(call: &Call) -> Result<Reply, Problem> {
     }
     let put_back: BTreeMap<&str, i64> =
         actions.iter().filter_map(|one| Some((one.puts_back.as_deref()?, one.at))).collect();
-    let page = window.cut(items.into_iter().enumerate()).map(|(place, item)| match item {
-        Item::Entry(entry, is_unsaved) => {
-            let put_back_at = put_back.get(entry.id.as_str()).copied().map(Time);
-            ChangeRow { put_back_at, is_unsaved, ..entry_row(call, entry, &view, sight.shows_values(&entry.change)) }
-        }
-        Item::Audited(event) => ChangeRow {
-            source: ChangeSource::Audit,
-            origin: event.origin.clone(),
-            is_warning: event.action == Action::Gap,
-            ..entry_row(call, &event.entry, &view, true)
-        },
-        Item::Event(event) => event_row(place, event),
+    let page = window.cut(items.into_iter()).map(|item| {
+        let shows_values = item.audited.is_some() || sight.shows_values(&item.entry.change);
+        let put_back_at = put_back.get(item.entry.id.as_str()).filter(|_| item.source == ChangeSource::Console);
+        row(call, &view, &item, shows_values, put_back_at.copied().map(Time))
     });
     let mut warnings = warnings(call, &contents, sight.is_partial);
     warnings.extend(facts.iter().flat_map(|facts| &facts.gaps).map(|gap| format!("Events may be missing: {gap}")));
@@ -223,8 +226,8 @@ fn warnings(call: &Call, contents: &Contents, is_partial: bool) -> Vec<String> {
     [unsaved, unread, dropped, partial].into_iter().flatten().collect()
 }
 
-fn entry_row(call: &Call, entry: &Entry, view: &View, shows_values: bool) -> ChangeRow {
-    let change = &entry.change;
+fn row(call: &Call, view: &View, item: &Item<'_>, shows_values: bool, put_back_at: Option<Time>) -> ChangeRow {
+    let (entry, change, action) = (item.entry, &item.entry.change, item.audited.map(|one| one.action));
     let may_be_in_trash = entry.who.is_some() && change.what.starts_with("Deleted topic ");
     let has_old_values = !matches!(change.undo, Undo::Nothing | Undo::Impossible { .. });
     let page = match &change.subject {
@@ -236,75 +239,37 @@ fn entry_row(call: &Call, entry: &Entry, view: &View, shows_values: bool) -> Cha
     ChangeRow {
         id: entry.id.clone(),
         at: Time(entry.at),
-        source: Item::Entry(entry, false).source(),
+        source: item.source,
         who: entry.who.clone(),
-        origin: None,
+        origin: item.audited.and_then(|one| one.origin.clone()),
         what: change.what.clone(),
-        is_warning: false,
+        is_warning: action == Some(Action::Gap) || item.is_warning,
         page: page.map(|(screen, name)| (screen.to_owned(), name)),
         differences: change.differences.iter().filter(|_| shows_values).cloned().collect(),
+        is_one_sided: action.is_some_and(|action| action != Action::Alter),
         more_differences: if shows_values { change.more_differences } else { 0 },
         command: change.command.clone().filter(|_| shows_values),
         put_back: (shows_values && has_old_values).then(|| PutBackInput::new(call, &entry.id, change)),
         lasting: if let Undo::Impossible { reason } = &change.undo { Some(reason.clone()) } else { None },
-        put_back_at: None,
-        is_unsaved: false,
+        put_back_at,
+        is_unsaved: item.is_unsaved,
         deleted_topic: change.topics().next().filter(|_| may_be_in_trash).map(str::to_owned),
     }
 }
 
-fn event_row(place: usize, event: &Event) -> ChangeRow {
-    ChangeRow {
-        id: format!("event-{place}"),
-        at: event.at.into(),
-        source: ChangeSource::Kubernetes,
-        who: Some(format!("{}/{}", event.kind.to_lowercase(), event.name)),
-        origin: None,
-        what: format!("{}: {}", event.reason, event.message),
-        is_warning: event.is_warning,
-        page: None,
-        differences: Vec::new(),
-        more_differences: 0,
-        command: None,
-        put_back: None,
-        lasting: None,
-        put_back_at: None,
-        is_unsaved: false,
-        deleted_topic: None,
-    }
+/// Returns an event of Kubernetes as an entry, and true if it is a warning.
+fn as_entry((place, event): (usize, &Event)) -> (Entry, bool) {
+    let change = Change::new(Subject::Cluster, format!("{}: {}", event.reason, event.message));
+    let who = Some(format!("{}/{}", event.kind.to_lowercase(), event.name));
+    (Entry { id: format!("event-{place}"), at: event.at.0, who, puts_back: None, change }, event.is_warning)
 }
 
 impl Item<'_> {
-    fn at(&self) -> Timestamp {
-        match self {
-            Item::Entry(entry, _) => Timestamp(entry.at),
-            Item::Audited(event) => Timestamp(event.entry.at),
-            Item::Event(event) => event.at,
-        }
-    }
-
-    fn source(&self) -> ChangeSource {
-        match self {
-            Item::Entry(Entry { who: Some(_), .. }, _) => ChangeSource::Console,
-            Item::Entry(..) => ChangeSource::Cluster,
-            Item::Audited(_) => ChangeSource::Audit,
-            Item::Event(_) => ChangeSource::Kubernetes,
-        }
-    }
-
     /// Applies the filter. It does not look at values, which may be hidden from the visitor.
     fn matches(&self, window: &Window) -> bool {
-        match self {
-            Item::Entry(entry, _) => {
-                let texts = entry.who.as_deref().into_iter().chain([entry.change.what.as_str()]);
-                texts.chain(entry.change.topics()).any(|text| window.admits(text))
-            }
-            Item::Audited(event) => {
-                Item::Entry(&event.entry, false).matches(window)
-                    || event.origin.as_deref().is_some_and(|text| window.admits(text))
-            }
-            Item::Event(event) => [&event.name, &event.reason, &event.message].iter().any(|text| window.admits(text)),
-        }
+        let (Entry { who, change, .. }, origin) = (self.entry, self.audited.and_then(|one| one.origin.as_deref()));
+        let texts = [who.as_deref(), Some(&change.what), origin].into_iter().flatten();
+        texts.chain(change.topics()).any(|text| window.admits(text))
     }
 }
 
@@ -312,7 +277,7 @@ impl Item<'_> {
 mod tests {
     use ottla_client::Offset;
     use ottla_console_cluster::Connection;
-    use ottla_console_cluster::journal::{Change, Journal};
+    use ottla_console_cluster::journal::Journal;
     use ottla_harness::ottla_broker::OttlaBroker;
 
     use super::*;
@@ -339,7 +304,8 @@ mod tests {
         let connection = Connection { bootstrap: vec![broker.bootstrap.clone()], ..Connection::default() };
         let start = || Journal::new(&connection.bootstrap, connection.settings.clone());
         let moved = |bytes: usize| {
-            Change::new(Subject::Cluster, "x".repeat(bytes)).with_undo(Undo::Offsets { topics: BTreeMap::new() })
+            Change::new(Subject::Cluster, "x".repeat(bytes))
+                .with_undo(Undo::Offsets { topics: BTreeMap::new(), topic_ids: BTreeMap::new() })
         };
         let journal = start();
         let id = journal.record("User:alice", moved(1)).await;

@@ -18,7 +18,7 @@ use crate::typescript::Types;
 
 pub(crate) fn types(types: &mut Types) {
     types.add::<list::GroupList>().add::<page::GroupPage>().add::<page::GroupRights>();
-    types.add::<reset::MoveInput>().add::<offsets::MoveDetails>().add::<abort::AbortInput>();
+    types.add::<reset::MoveInput>().add::<offsets::MoveDetails>();
 }
 
 pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {

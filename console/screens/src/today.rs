@@ -4,14 +4,14 @@ mod migrations;
 
 use std::cmp::Reverse;
 
-use ottla_advice::{ClusterFacts, Gap, Report, inspect_cluster};
+use ottla_advice::{Finding, Report};
 use ottla_console_cluster::image::{Direction, Lag};
-use ottla_console_cluster::{
-    Advice, Call, Exact, Freshness, GroupLag, Problem, Reply, Series, Severity, Traffic, Verb, View, now,
-};
+use ottla_console_cluster::{Advice, Call, Exact, Freshness, GroupLag, Problem, Reply, Series, Traffic, Verb, View};
+use ottla_observer::gap;
 use serde::Serialize;
 use ts_rs::TS;
 
+pub(crate) use self::migrations::report;
 use crate::typescript::Types;
 
 /// The groups that are listed. Groups has the rest.
@@ -44,14 +44,14 @@ struct Today {
     storage: Option<Storage>,
 }
 
-/// The log directories of the brokers that answer.
+/// The log directories. A figure is `null` unless all of its parts are known.
 #[derive(Debug, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 struct Storage {
     /// The size of all replicas.
-    bytes: Exact,
+    bytes: Option<Exact>,
     /// The bytes that are written per second, without replication.
-    bytes_per_second: f64,
+    bytes_per_second: Option<f64>,
     /// The used share of the fullest volume, from 0 to 1.
     fullest: Option<f64>,
 }
@@ -63,7 +63,7 @@ struct GroupBehind {
     id: String,
     /// The wait of its oldest unread message; `null` if it is not known yet.
     seconds: Option<f64>,
-    messages: Exact,
+    messages: Option<Exact>,
     direction: Direction,
     /// The wait over the last hour.
     history: Option<Series>,
@@ -77,20 +77,18 @@ pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
     match (call.verb, call.path().as_slice()) {
         (Verb::Get, []) => {
             let view = call.view().await?;
-            let report = Box::pin(migrations::report(call, &view)).await;
+            let report = Box::pin(report(call, &view)).await;
             Ok(Reply::json(&today(&view, report)))
         }
         _ => Err(call.unknown()),
     }
 }
 
-/// Returns the advice about a cluster that does not answer. A stale "The cluster is healthy" must not open the page.
-pub(crate) fn outage(view: &View) -> Option<Advice> {
-    if let Some(Problem { answer: summary, .. }) = view.hibernation() {
-        return Some(Advice { summary, severity: Some(Severity::Unknown), as_of: now().into(), findings: Vec::new() });
-    }
-    let gap = Gap { what: "the brokers".to_owned(), error: view.freshness().problem?.answer, as_of: now() };
-    Some(inspect_cluster(&ClusterFacts { gaps: vec![gap], ..ClusterFacts::default() }, now()).into())
+/// Returns the finding about a cluster that does not answer. A stale "The cluster is healthy" must not open a page.
+pub(crate) fn outage(view: &View) -> Option<Finding> {
+    let Problem { answer, remedy, .. } = view.freshness().problem?;
+    let finding = Finding::of_gaps([&gap("the brokers", &answer)])?;
+    Some(if view.hibernation().is_some() { Finding { what: answer, remedy, ..finding } } else { finding })
 }
 
 fn today(view: &View, report: Report) -> Today {
@@ -101,14 +99,14 @@ fn today(view: &View, report: Report) -> Today {
     let rows = behind.iter().take(GROUPS_MAX).map(|(one, lag)| GroupBehind {
         id: one.group.id.to_string(),
         seconds: lag.time.map(|time| time.as_secs_f64()),
-        messages: lag.messages.into(),
+        messages: lag.messages.map(Exact::from),
         direction: lag.direction,
         history: one.history().map(|history| history.thinned(POINTS_MAX)),
     });
     let advice = Advice::from(report);
     Today {
         freshness: view.freshness(),
-        sentence: outage(view).map_or_else(|| advice.summary.clone(), |outage| outage.summary),
+        sentence: outage(view).map_or_else(|| advice.summary.clone(), |outage| outage.what),
         advice,
         topics: view.topics().filter(|topic| !topic.is_internal && !topic.name.starts_with("__")).count(),
         groups: view.groups().count(),
@@ -121,13 +119,21 @@ fn today(view: &View, report: Report) -> Today {
 }
 
 fn storage(view: &View) -> Option<Storage> {
-    let directories = view.directories().filter(|directories| !directories.is_empty())?;
+    let directories = view.directories()?;
+    let has_all = view.brokers().iter().all(|broker| directories.iter().any(|one| one.facts.broker == broker.id));
+    let is_whole = has_all && directories.iter().all(|one| !one.facts.is_offline);
     let spaces = directories.iter().filter_map(|directory| directory.facts.space).filter(|(total, _)| 0 < *total);
-    let sizes = view.topics().filter(|topic| !topic.is_internal).filter_map(|topic| view.size(topic));
+    // A rate needs two rounds.
+    let rates =
+        view.topics().filter(|topic| !topic.is_internal).map(|topic| topic.messages_per_second.and(view.size(topic)));
     Some(Storage {
-        bytes: directories.iter().map(|directory| directory.bytes).fold(0, u64::saturating_add).into(),
-        bytes_per_second: sizes.fold(0.0, |sum, size| sum + size.bytes_per_second),
-        fullest: spaces.map(|(total, free)| 1.0 - free as f64 / total as f64).reduce(f64::max),
+        bytes: is_whole
+            .then(|| directories.iter().map(|directory| directory.bytes).fold(0, u64::saturating_add).into()),
+        bytes_per_second: rates
+            .map(|size| size.map(|size| size.bytes_per_second))
+            .sum::<Option<f64>>()
+            .filter(|_| is_whole),
+        fullest: spaces.map(|(total, free)| 1.0 - free as f64 / total as f64).reduce(f64::max).filter(|_| is_whole),
     })
 }
 

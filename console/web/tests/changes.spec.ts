@@ -28,10 +28,10 @@ test("actions and changes from outside share one line, also while the journal ca
   await journey.step("a topic that somebody else creates is noticed", async () => {
     await expect(journey.sentence).toHaveText("Nothing has changed since the console began to watch.");
     await cluster.createTopic("letters");
-    await expect(entries).toHaveText([/Created topic letters\.outside the console/]);
+    await expect(entries).toHaveText([/Created topic letters\.author not known/]);
   });
   await journey.step("an action succeeds, is listed once, and is stored later", async () => {
-    const input = { topic: "parcels", values: { "retention.ms": "999000000" } };
+    const input = { topic: "parcels", values: { "retention.ms": "999000000 ms" } };
     await expect(await apply(page, server, "topics/settings", input)).toBeOK();
     await expect(entries).toHaveText([/settings of topic parcels.*999000000.*Not stored yet/, /letters/]);
     await expect(page.getByText("only in this console's memory")).toBeVisible();
@@ -66,6 +66,33 @@ test("actions and changes from outside share one line, also while the journal ca
     await journey.open("changes?at=1772373930000", server);
     await expect(journey.sentence).toContainText("No change is known in the hour up to 2026-03-01 14:05 UTC.");
     await expect(page.locator("[aria-current=time]")).toHaveText(/2026-03-01 14:05/);
+  });
+});
+
+test("a move shows no old value that the trail lacks, and a page begins at its top", async ({
+  start,
+  journey,
+  page,
+}) => {
+  const cluster = await start.cluster({ config: { "ottla.audit.enable": true } });
+  await cluster.createTopic("parcels");
+  await cluster.produce("parcels", [{ value: "one" }, { value: "two" }]);
+  await cluster.commit("courier", "parcels", 2);
+  const change = { subject: { kind: "cluster" }, what: "Did something.", undo: { kind: "nothing" } };
+  const old = (place: number) => ({
+    value: { id: `${place}`, at: Date.now() - 3_600_000, who: "User:keeper", change },
+  });
+  await cluster.createTopic(JOURNAL);
+  await cluster.produce(JOURNAL, [...Array(120).keys()].map(old));
+  await journey.open("changes", await start.server([cluster]));
+  await journey.step("the audit trail has only the new offset", async () => {
+    const moved = page.getByTestId("change").filter({ hasText: "Set offsets of group courier." });
+    await expect(moved.getByRole("definition")).toHaveText("2");
+  });
+  await journey.step("turn the page", async () => {
+    await page.getByRole("link", { name: "Earlier changes" }).click();
+    await expect(page.getByText(/^51 to 100 of/).first()).toBeInViewport();
+    expect(await page.evaluate(() => scrollY)).toBe(0);
   });
 });
 

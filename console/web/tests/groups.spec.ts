@@ -48,6 +48,7 @@ test("a group that chokes on a message shows it, and steps past it @timed", asyn
     await expect(journey.announcement).toContainText("past the message at offset 2 in invoices-0");
   });
   expect(await committed(cluster, "invoicing")).toBe("3");
+  await expect(journey.sentence).toContainText("Nobody reads topic invoices.");
   await expect(page.getByText(/^It began because invoicer-1 at 127\.0\.0\.1 \(member /)).toBeVisible();
 });
 

@@ -14,33 +14,39 @@ pub(super) struct Group<'a> {
     pub(super) facts: &'a GroupFacts,
     /// The seconds between the first and the last sample.
     pub(super) watched: f64,
-    /// The partitions with a committed offset, the longest wait first.
+    /// The longest wait first.
     pub(super) partitions: Vec<Partition<'a>>,
 }
 
-/// A partition on which the group has committed.
-pub(super) struct Partition<'a> {
-    pub(super) name: &'a PartitionName,
-    pub(super) position: Position,
+/// A group's progress in a partition.
+#[derive(Debug)]
+pub struct Partition<'a> {
+    /// The partition.
+    pub name: &'a PartitionName,
+    /// Its offsets.
+    pub position: Position,
+    /// The committed offset, or the log start offset if there is no valid one.
     pub(super) committed: Offset,
     /// The member that it is assigned to, with its id.
     pub(super) reader: Option<(&'a str, &'a Member)>,
     pub(super) unread: Option<Unread>,
     /// The offsets that are left to read.
-    pub(super) lag: usize,
+    pub lag: usize,
     /// The age of the first unread record, in seconds.
-    pub(super) age: Option<f64>,
+    pub age: Option<f64>,
     /// True if the lag is large enough to report the group as behind.
-    pub(super) is_behind: bool,
+    pub is_behind: bool,
     /// The records per second that are written and committed; `None` without two samples.
     pub(super) rates: Option<Rates>,
 }
 
 /// Records per second.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Rates {
-    pub(super) written: f64,
-    pub(super) read: f64,
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Rates {
+    /// Those that are written.
+    pub written: f64,
+    /// Those that are committed.
+    pub read: f64,
 }
 
 impl<'a> Group<'a> {
@@ -49,19 +55,22 @@ impl<'a> Group<'a> {
         let readers: BTreeMap<&PartitionName, (&str, &Member)> = (latest.value.members.iter())
             .flat_map(|(id, member)| member.partitions.iter().map(move |name| (name, (id.as_str(), member))))
             .collect();
-        let partitions = latest.value.partitions.iter().filter_map(|(name, position)| {
-            let (committed, fetched) = (position.committed?, facts.unread.get(name));
+        let all: Vec<&Seen<Sample>> = facts.samples().collect();
+        // Without members, one step of an offset is a move by a tool. A consumer that assigns partitions to itself makes several.
+        let unattended = all.rsplit(|one| !one.value.members.is_empty()).next().unwrap_or_default();
+        let (reading, steps_min) = if unattended.is_empty() { (&all[..], 1) } else { (unattended, 2) };
+        let partitions = latest.value.partitions.iter().map(|(name, position)| {
+            let (committed, fetched) = (position.valid_commit().unwrap_or(position.start), facts.unread.get(name));
             let has_only_markers = fetched.is_some_and(|seen| seen.value.is_none());
-            let offsets = position.end.0.saturating_sub(committed.max(position.start).0).max(0) as usize;
+            let offsets = position.end.0.saturating_sub(position.next().0).max(0) as usize;
             let lag = if has_only_markers { 0 } else { offsets };
             let unread = fetched.and_then(|seen| seen.value).filter(|_| 0 < lag);
             let age = unread.and_then(|one| one.written).map(|at| seconds_between(at, latest.as_of).max(0.0));
             // Without a timestamp, a record has waited long if it was there when the watching began.
             let first = facts.earlier.first().and_then(|first| first.value.partitions.get(name));
             let was_there = first.is_none_or(|first| committed < first.end);
-            let written = rate(facts, name, |position| Some(position.end));
-            let rates = written.zip(rate(facts, name, |position| position.committed));
-            Some(Partition {
+            let read = rate(reading, name, steps_min, |one| one.committed.unwrap_or(position.start)).unwrap_or(0.0);
+            Partition {
                 name,
                 position: *position,
                 committed,
@@ -70,8 +79,8 @@ impl<'a> Group<'a> {
                 lag,
                 age,
                 is_behind: 0 < lag && age.map_or(was_there, |age| BEHIND <= age),
-                rates: rates.map(|(written, read)| Rates { written, read }),
-            })
+                rates: rate(&all, name, 1, |one| one.end).map(|written| Rates { written, read }),
+            }
         });
         let mut partitions: Vec<Partition<'a>> = partitions.collect();
         partitions.sort_by(|a, b| b.age.unwrap_or(0.0).total_cmp(&a.age.unwrap_or(0.0)).then(b.lag.cmp(&a.lag)));
@@ -93,8 +102,8 @@ impl<'a> Group<'a> {
     /// Returns the figures of partitions as facts.
     pub(super) fn describe(&self, partitions: &[&Partition<'_>]) -> Vec<Fact> {
         let facts = partitions.iter().map(|one| {
-            let mut text =
-                format!("{}: committed {}, end {}", words::partition(one.name), one.committed.0, one.position.end.0);
+            let committed = one.position.committed.map_or("nothing".to_owned(), |offset| offset.to_string());
+            let mut text = format!("{}: committed {committed}, end {}", words::partition(one.name), one.position.end);
             text.extend(one.age.map(|age| format!(", waiting for {}", duration(age))));
             text.extend(
                 one.rates.map(|rates| format!(", {}/s in, {}/s out", number(rates.written), number(rates.read))),
@@ -107,6 +116,11 @@ impl<'a> Group<'a> {
 }
 
 impl Partition<'_> {
+    /// Returns true if the lag counts records that the group may have skipped, because it has no valid commit.
+    pub(super) fn is_uncertain(&self) -> bool {
+        0 < self.lag && self.position.valid_commit().is_none()
+    }
+
     /// Returns whether the committed offset was seen to move forward.
     pub(super) fn advances(&self) -> bool {
         self.rates.is_some_and(|rates| 0.0 < rates.read)
@@ -138,8 +152,13 @@ pub(super) fn waiting_since(partitions: &[&Partition<'_>]) -> Option<Since> {
 }
 
 /// Returns how fast an offset rises. Commits come in steps, so the rate over whole steps is used where there are any.
-fn rate(facts: &GroupFacts, name: &PartitionName, offset: fn(&Position) -> Option<Offset>) -> Option<f64> {
-    let points = facts.samples().filter_map(|one| Some((one.as_of, offset(one.value.partitions.get(name)?)?)));
+fn rate(
+    samples: &[&Seen<Sample>],
+    name: &PartitionName,
+    steps_min: usize,
+    offset: impl Fn(&Position) -> Offset,
+) -> Option<f64> {
+    let points = samples.iter().filter_map(|one| Some((one.as_of, offset(one.value.partitions.get(name)?))));
     let points: Vec<_> = points.collect();
     let steps: Vec<_> = points.windows(2).filter(|pair| pair[0].1 != pair[1].1).map(|pair| pair[1]).collect();
     let whole = seconds_between(points.first()?.0, points.last()?.0);
@@ -149,5 +168,6 @@ fn rate(facts: &GroupFacts, name: &PartitionName, offset: fn(&Position) -> Optio
         _ => (points.first()?, points.last()?),
     };
     let seconds = seconds_between(first.0, last.0);
-    (0.0 < seconds).then(|| last.1.0.saturating_sub(first.1.0).max(0) as f64 / seconds)
+    let rise = if steps.len() < steps_min { 0 } else { last.1.0.saturating_sub(first.1.0).max(0) };
+    (0.0 < seconds).then(|| rise as f64 / seconds)
 }

@@ -83,6 +83,9 @@ pub enum Undo {
     Offsets {
         /// The moved partitions of each topic.
         topics: BTreeMap<String, Vec<MovedOffset>>,
+        /// The id of each topic as text. Entries of earlier releases have none.
+        #[serde(default)]
+        topic_ids: BTreeMap<String, String>,
     },
     /// Restores the settings of the topic that is the subject.
     TopicSettings {
@@ -189,7 +192,7 @@ impl Change {
     /// Returns all topics that a visitor must be allowed to see.
     pub fn topics(&self) -> impl Iterator<Item = &str> {
         let own = if let Subject::Topic(name) = &self.subject { Some(name) } else { None };
-        let moved = if let Undo::Offsets { topics } = &self.undo { Some(topics.keys()) } else { None };
+        let moved = if let Undo::Offsets { topics, .. } = &self.undo { Some(topics.keys()) } else { None };
         own.into_iter().chain(&self.other_topics).chain(moved.into_iter().flatten()).map(String::as_str)
     }
 }

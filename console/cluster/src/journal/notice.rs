@@ -20,7 +20,7 @@ pub(super) fn compare(before: &Image, after: &Image) -> Vec<Change> {
         return Vec::new();
     }
     let mut changes = brokers(before, after);
-    let controller = |image: &Image| image.metadata_log.as_ref()?.leader;
+    let controller = |image: &Image| image.facts.quorum.known()?.value.leader;
     if let Some(new) = controller(after).filter(|new| controller(before) != Some(*new)) {
         changes.push(Change::new(Subject::Broker(new.0), format!("Node {new} became the active controller.")));
     }
@@ -81,13 +81,25 @@ fn placements(before: &Image, after: &Image) -> Vec<Change> {
     }
     let named = |ids: &BTreeSet<NodeId>| format!("broker{} {}", if ids.len() == 1 { "" } else { "s" }, list(ids));
     let partitions = |number| count(number, "partition");
-    let texts = [
-        (reassigned, format!("The replicas of {} changed.", partitions(reassigned))),
-        (moved, format!("The leadership of {} moved from {} to {}.", partitions(moved), named(&from), named(&to))),
-        (lost, format!("{} lost the leader.", partitions(lost))),
-        (regained, format!("{} got a leader again.", partitions(regained))),
+    let change = |number, what| (0 < number).then(|| Change::new(Subject::Cluster, what));
+    // An election in the console records the same values, which shows that it is the cause.
+    let led = from.union(&to).map(|id| {
+        let led_in = |image: &Image| {
+            image.topics.iter().flat_map(|one| &one.partitions).filter(|one| one.placement.leader == Some(*id)).count()
+        };
+        Difference::new(format!("partitions led by broker {id}"), Some(led_in(before)), Some(led_in(after)))
+    });
+    let changes = [
+        change(reassigned, format!("The replicas of {} changed.", partitions(reassigned))),
+        change(
+            moved,
+            format!("The leadership of {} moved from {} to {}.", partitions(moved), named(&from), named(&to)),
+        )
+        .map(|change| change.with_differences(led)),
+        change(lost, format!("{} lost the leader.", partitions(lost))),
+        change(regained, format!("{} got a leader again.", partitions(regained))),
     ];
-    texts.into_iter().filter(|(number, _)| 0 < *number).map(|(_, what)| Change::new(Subject::Cluster, what)).collect()
+    changes.into_iter().flatten().collect()
 }
 
 fn topics<'a>(before: &'a Image, after: &'a Image) -> impl Iterator<Item = Change> + 'a {

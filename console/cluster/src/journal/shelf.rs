@@ -175,7 +175,8 @@ mod tests {
     #[test]
     fn other_entries_do_not_push_out_one_that_can_be_put_back() {
         let mut shelf = Shelf::new(record("a", NOW).len());
-        let change = Change::new(Subject::Cluster, "Moved.").with_undo(Undo::Offsets { topics: BTreeMap::new() });
+        let without_ids = serde_json::from_str(r#"{"kind": "offsets", "topics": {}}"#).unwrap();
+        let change = Change::new(Subject::Cluster, "Moved.").with_undo(without_ids);
         let entry = Entry { id: "z".to_owned(), at: NOW - 9, who: None, puts_back: None, change };
         shelf.put(Arc::new(entry), shelf.bytes_max, true, NOW);
         for (id, at) in [("a", NOW - 2), ("b", NOW - 1)] {

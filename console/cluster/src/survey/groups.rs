@@ -1,5 +1,6 @@
-//! Lists the groups of all types, and reads their committed offsets, a thousand groups in one request.
+//! Lists the groups of all types, and reads their assigned topics and committed offsets, a thousand groups in one request.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -10,13 +11,14 @@ use ottla_vocabulary::{NodeId, Offset};
 use ottla_wire::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_wire::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_wire::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ListGroupsRequest, ListGroupsResponse,
-    OffsetFetchRequest, OffsetFetchResponse,
+    ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerProtocolAssignment, DescribeGroupsRequest,
+    DescribeGroupsResponse, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ListGroupsRequest,
+    ListGroupsResponse, Message, OffsetFetchRequest, OffsetFetchResponse, Reader,
 };
 
 use super::brokers::{Brokers, Failures};
-use crate::Problem;
 use crate::image::{Group, Image, Reading};
+use crate::{Problem, now};
 
 /// The groups in one request for offsets. A coordinator serves nobody else meanwhile.
 const GROUPS_AT_ONCE: usize = 1000;
@@ -24,18 +26,28 @@ const GROUPS_AT_ONCE: usize = 1000;
 /// The last version of OffsetFetch that names topics.
 const FETCH_VERSION: i16 = 9;
 
+/// The milliseconds after which assignments are read again. A short rebalance may fall between two rounds.
+const ASSIGNMENTS_MS: i64 = 30_000;
+
+/// The things that coordinators are asked, in order. Assignments show the topics in which a group has no commit yet.
+#[derive(Clone, Copy)]
+enum Question {
+    ClassicAssignments,
+    Assignments,
+    Commits,
+    Shares,
+}
+
 /// Reads the groups. Those whose coordinator fails stay as they were in `before`.
 pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Image) {
     let mut failures = list(brokers, before, image).await;
-    for is_share in [false, true] {
+    for question in [Question::ClassicAssignments, Question::Assignments, Question::Commits, Question::Shares] {
         let mut waiting: BTreeMap<NodeId, Vec<Arc<str>>> = BTreeMap::new();
-        for group in &image.groups {
-            if (&*group.kind == "share") == is_share {
-                waiting.entry(group.coordinator).or_default().push(Arc::clone(&group.id));
-            }
+        for group in image.groups.iter().filter(|group| question.concerns(group)) {
+            waiting.entry(group.coordinator).or_default().push(Arc::clone(&group.id));
         }
         while !waiting.is_empty() {
-            failures.extend(read_some(brokers, &mut waiting, is_share, image).await);
+            failures.extend(question.ask(brokers, &mut waiting, image).await);
             waiting.retain(|_, ids| !ids.is_empty());
         }
     }
@@ -54,7 +66,7 @@ pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Imag
 /// Fills the image with the groups, each with its earlier readings.
 async fn list(brokers: &mut Brokers, before: &Image, image: &mut Image) -> Failures {
     let (mut groups, mut words, mut answered) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
-    let request = ListGroupsRequest::default();
+    let (request, is_due) = (ListGroupsRequest::default(), before.as_of.0 / ASSIGNMENTS_MS != now().0 / ASSIGNMENTS_MS);
     let listing = brokers.ask_all(&request, |coordinator, answer| {
         let response: ListGroupsResponse<'_> = answer.read()?;
         check("ListGroups", response.error_code, None)?;
@@ -72,6 +84,9 @@ async fn list(brokers: &mut Brokers, before: &Image, image: &mut Image) -> Failu
                 coordinator,
                 had_members_at: earlier
                     .and_then(|one| one.has_members().then_some(before.as_of).or(one.had_members_at)),
+                assigned: earlier
+                    .filter(|one| !is_due && *one.state == *listed.group_state)
+                    .and_then(|one| one.assigned.clone()),
                 readings: earlier.map(|earlier| earlier.readings.clone()).unwrap_or_default(),
             }
         }));
@@ -95,80 +110,130 @@ async fn list(brokers: &mut Brokers, before: &Image, image: &mut Image) -> Failu
     failures
 }
 
-/// Takes some of each coordinator's waiting groups, and reads their offsets.
-async fn read_some(
-    brokers: &mut Brokers,
-    waiting: &mut BTreeMap<NodeId, Vec<Arc<str>>>,
-    is_share: bool,
-    image: &mut Image,
-) -> Failures {
-    let (mut of_consumers, mut of_shares) = (BTreeMap::new(), BTreeMap::new());
-    for (coordinator, ids) in waiting {
-        let ids = ids.drain(ids.len().saturating_sub(GROUPS_AT_ONCE)..).map(|id| id.to_string().into());
-        if is_share {
-            let groups = ids.map(|group_id| DescribeShareGroupOffsetsRequestGroup { group_id, topics: None });
-            of_shares.insert(*coordinator, DescribeShareGroupOffsetsRequest { groups: groups.collect() });
-        } else {
-            let groups = ids.map(|group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() });
-            of_consumers.insert(*coordinator, OffsetFetchRequest { groups: groups.collect(), ..Default::default() });
+impl Question {
+    fn concerns(self, group: &Group) -> bool {
+        let is_due = group.assigned.is_none() && &*group.state == "Stable";
+        match self {
+            Question::ClassicAssignments => is_due && &*group.kind == "classic" && &*group.protocol == "consumer",
+            Question::Assignments => is_due && &*group.kind == "consumer",
+            Question::Commits => &*group.kind != "share",
+            Question::Shares => &*group.kind == "share",
         }
     }
-    let mut failures = brokers.ask_each(FETCH_VERSION, of_consumers, |_, answer| read_commits(answer, image)).await;
-    failures.extend(brokers.ask_each(i16::MAX, of_shares, |_, answer| read_shares(answer, image)).await);
-    failures
-}
 
-fn read_commits(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
-    let response: OffsetFetchResponse<'_> = answer.read()?;
-    let results = response.groups.iter().map(|group| {
-        check("OffsetFetch", group.error_code, None)?;
-        let readings = group.topics.iter().filter_map(|topic| {
-            let commits = topic.partitions.iter().filter(|one| one.error_code == 0);
-            reading(image, &topic.name, commits.map(|one| (one.partition_index, Offset(one.committed_offset))))
+    /// Takes some of each coordinator's waiting groups, and asks about them.
+    async fn ask(
+        self,
+        brokers: &mut Brokers,
+        waiting: &mut BTreeMap<NodeId, Vec<Arc<str>>>,
+        image: &mut Image,
+    ) -> Failures {
+        let some = waiting.iter_mut().map(|(coordinator, ids)| {
+            let ids = ids.drain(ids.len().saturating_sub(GROUPS_AT_ONCE)..);
+            (*coordinator, ids.map(|id| Cow::from(id.to_string())))
         });
-        let readings = readings.collect();
-        store(image, &group.group_id, readings);
-        Ok(())
-    });
-    first_failure(results.collect())
+        let read = |_, answer: &Answer<'_>| self.read(answer, image);
+        match self {
+            Question::ClassicAssignments => {
+                let all =
+                    some.map(|(at, ids)| (at, DescribeGroupsRequest { groups: ids.collect(), ..Default::default() }));
+                brokers.ask_each(i16::MAX, all.collect(), read).await
+            }
+            Question::Assignments => {
+                let request = |group_ids| ConsumerGroupDescribeRequest { group_ids, ..Default::default() };
+                brokers.ask_each(i16::MAX, some.map(|(at, ids)| (at, request(ids.collect()))).collect(), read).await
+            }
+            Question::Commits => {
+                let group = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
+                let all = some.map(|(at, ids)| {
+                    (at, OffsetFetchRequest { groups: ids.map(group).collect(), ..Default::default() })
+                });
+                brokers.ask_each(FETCH_VERSION, all.collect(), read).await
+            }
+            Question::Shares => {
+                let group = |group_id| DescribeShareGroupOffsetsRequestGroup { group_id, topics: None };
+                let all =
+                    some.map(|(at, ids)| (at, DescribeShareGroupOffsetsRequest { groups: ids.map(group).collect() }));
+                brokers.ask_each(i16::MAX, all.collect(), read).await
+            }
+        }
+    }
+
+    /// Stores an answer. Returns the first error, except that of a group that was deleted after it was listed.
+    fn read(self, answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
+        let mut results = Vec::new();
+        match self {
+            Question::ClassicAssignments => {
+                for group in &answer.read::<DescribeGroupsResponse<'_>>()?.groups {
+                    let topics = group.members.iter().flat_map(|one| assigned_topics(&one.member_assignment));
+                    assign(image, &group.group_id, &topics.collect());
+                }
+            }
+            Question::Assignments => {
+                for group in &answer.read::<ConsumerGroupDescribeResponse<'_>>()?.groups {
+                    let mut topics = BTreeSet::new();
+                    for member in &group.members {
+                        topics.extend(member.assignment.topic_partitions.iter().map(|one| one.topic_name.to_string()));
+                    }
+                    assign(image, &group.group_id, &topics);
+                }
+            }
+            Question::Commits => {
+                for group in &answer.read::<OffsetFetchResponse<'_>>()?.groups {
+                    let readings = Vec::from_iter(group.topics.iter().filter_map(|topic| {
+                        let commits = topic.partitions.iter().filter(|one| one.error_code == 0);
+                        reading(image, &topic.name, commits.map(|one| (one.partition_index, one.committed_offset)))
+                    }));
+                    results.push(
+                        check("OffsetFetch", group.error_code, None).map(|()| store(image, &group.group_id, readings)),
+                    );
+                }
+            }
+            Question::Shares => {
+                for group in &answer.read::<DescribeShareGroupOffsetsResponse<'_>>()?.groups {
+                    let readings = Vec::from_iter(group.topics.iter().filter_map(|topic| {
+                        let starts = topic.partitions.iter().filter(|one| one.error_code == 0);
+                        reading(image, &topic.topic_name, starts.map(|one| (one.partition_index, one.start_offset)))
+                    }));
+                    let checked = check("DescribeShareGroupOffsets", group.error_code, group.error_message.as_deref());
+                    results.push(checked.map(|()| store(image, &group.group_id, readings)));
+                }
+            }
+        }
+        let mut errors = results.into_iter().filter_map(Result::err);
+        errors.find(|error| error.code() != Some(ErrorCode::GroupIdNotFound)).map_or(Ok(()), Err)
+    }
 }
 
-fn read_shares(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
-    let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
-    let results = response.groups.iter().map(|group| {
-        check("DescribeShareGroupOffsets", group.error_code, group.error_message.as_deref())?;
-        let readings = group.topics.iter().filter_map(|topic| {
-            let starts = topic.partitions.iter().filter(|one| one.error_code == 0);
-            reading(image, &topic.topic_name, starts.map(|one| (one.partition_index, Offset(one.start_offset))))
-        });
-        let readings = readings.collect();
-        store(image, &group.group_id, readings);
-        Ok(())
-    });
-    first_failure(results.collect())
+/// Decodes the assignment of a classic member. It begins with its version, and later versions only append fields.
+fn assigned_topics(bytes: &[u8]) -> Vec<String> {
+    let assignment = ConsumerProtocolAssignment::read(&mut Reader::new(bytes.get(2..).unwrap_or_default()), 0);
+    assignment.map_or(Vec::new(), |all| all.assigned_partitions.iter().map(|one| one.topic.to_string()).collect())
 }
 
-/// Returns the first error, except that of a group that was deleted after it was listed.
-fn first_failure(results: Vec<Result<(), ClientError>>) -> Result<(), ClientError> {
-    let mut errors = results.into_iter().filter_map(Result::err);
-    errors.find(|error| error.code() != Some(ErrorCode::GroupIdNotFound)).map_or(Ok(()), Err)
+fn assign(image: &mut Image, id: &str, topics: &BTreeSet<String>) {
+    let topics = topics.iter().filter_map(|name| Some(Arc::clone(&image.topic(name)?.name))).collect();
+    if let Ok(place) = image.groups.binary_search_by(|group| (*group.id).cmp(id)) {
+        image.groups[place].assigned = Some(topics);
+    }
 }
 
-/// Returns a reading that has only its commits, or `None` if there are none on existing partitions.
-fn reading(image: &Image, topic: &str, commits: impl Iterator<Item = (i32, Offset)>) -> Option<Reading> {
-    let topic = image.topic(topic)?;
-    let commits = commits.filter(|(number, offset)| 0 <= offset.0 && topic.partition(*number).is_some());
-    let mut commits: Box<[(i32, Offset)]> = commits.collect();
-    commits.sort_unstable();
-    (!commits.is_empty()).then(|| Reading { topic: Arc::clone(&topic.name), commits, ..Reading::default() })
+/// Returns a reading that has only its commits, or `None` if the topic does not exist.
+fn reading(image: &Image, topic: &str, known: impl IntoIterator<Item = (i32, i64)>) -> Option<Reading> {
+    let (topic, known) = (image.topic(topic)?, BTreeMap::from_iter(known));
+    let commits = (0..topic.partitions.len() as i32).map(|number| (number, Offset(*known.get(&number).unwrap_or(&-1))));
+    Some(Reading { topic: Arc::clone(&topic.name), commits: commits.collect(), is_fresh: true, ..Reading::default() })
 }
 
 fn store(image: &mut Image, id: &str, mut readings: Vec<Reading>) {
+    let Ok(place) = image.groups.binary_search_by(|group| (*group.id).cmp(id)) else { return };
+    readings.retain(|reading| reading.commits.iter().any(|(_, offset)| 0 <= offset.0));
+    readings.extend(image.groups[place].assigned.iter().flatten().filter_map(|topic| reading(image, topic, [])));
+    // The sort is stable, so a topic keeps the reading that has commits.
     readings.sort_by(|one, other| one.topic.cmp(&other.topic));
+    readings.dedup_by(|one, other| one.topic == other.topic);
     readings.shrink_to_fit();
-    if let Ok(place) = image.groups.binary_search_by(|group| (*group.id).cmp(id)) {
-        image.groups[place].readings = readings;
-    }
+    image.groups[place].readings = readings;
 }
 
 /// Returns the one copy of a word that many groups have.

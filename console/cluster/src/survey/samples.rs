@@ -21,6 +21,9 @@ const CHOSEN_MAX: usize = 16;
 /// The largest group that the loop samples, in partitions.
 const CHOSEN_PARTITIONS_MAX: usize = 1000;
 
+/// The lag per partition that may consist of transaction markers alone: one for each producer that wrote last.
+pub(crate) const MARKERS_MAX: u64 = 8;
+
 /// The partitions and members in all samples together: about 5 MiB.
 const ENTRIES_MAX: usize = 40_000;
 
@@ -37,7 +40,7 @@ const AGE_MAX: i64 = 45_000;
 
 /// The samples by group, oldest first.
 #[derive(Default)]
-pub(crate) struct Samples(BTreeMap<String, VecDeque<Seen<Sample>>>);
+pub(crate) struct Samples(pub(crate) BTreeMap<String, VecDeque<Seen<Sample>>>);
 
 impl Samples {
     /// Adds a sample, and returns the earlier ones if they cover enough time.
@@ -75,7 +78,7 @@ impl Samples {
 }
 
 /// Returns the groups to sample, each with whether its lag is so small that it may consist of transaction markers.
-pub(super) fn choose(image: &Image) -> Vec<(Arc<str>, bool)> {
+pub(crate) fn choose(image: &Image) -> Vec<(Arc<str>, bool)> {
     let partitions = |group: &Group| group.readings.iter().map(|reading| reading.commits.len()).sum::<usize>();
     let lags = image.groups.iter().filter_map(|group| Some((group, Lag::total(group.readings.iter())?)));
     let mut behind: Vec<_> =
@@ -83,7 +86,8 @@ pub(super) fn choose(image: &Image) -> Vec<(Arc<str>, bool)> {
     // The cause of a group without members shows without samples.
     behind.sort_by_key(|(_, lag)| (lag.direction == Direction::Stopped, Reverse(lag.time)));
     let chosen = behind.into_iter().take(CHOSEN_MAX);
-    chosen.map(|(group, lag)| (Arc::clone(&group.id), lag.messages <= partitions(group) as u64)).collect()
+    let is_small = |group, lag: Lag| lag.messages.is_some_and(|left| left <= MARKERS_MAX * partitions(group) as u64);
+    chosen.map(|(group, lag)| (Arc::clone(&group.id), is_small(group, lag))).collect()
 }
 
 #[cfg(test)]

@@ -49,6 +49,7 @@ pub(super) async fn read_offsets(brokers: &mut Brokers, before: &Image, image: &
             let partition = &mut image.topics[place].partitions[number as usize];
             let amount = partition.end().map_or(0, |known| end.0.saturating_sub(known.0).max(0));
             (grown[place], partition.end) = (grown[place].saturating_add(amount as u64), end);
+            partition.is_fresh = true;
         }
     }
     image.as_of = now();
@@ -105,9 +106,9 @@ fn requests<'a>(image: &'a Image, wanted: &[(Place, Timestamp)]) -> BTreeMap<Nod
     let timeout_ms = super::TIMEOUT.as_millis() as i32 * 3 / 4;
     let request = |topics: Vec<ListOffsetsTopic<'a>>| ListOffsetsRequest {
         replica_id: NodeId::NONE.0,
-        isolation_level: 0,
         topics: topics.into(),
         timeout_ms,
+        ..Default::default()
     };
     by_leader.into_iter().map(|(leader, topics)| (leader, request(topics))).collect()
 }
@@ -145,7 +146,7 @@ fn read_topic(topic: &MetadataResponseTopic<'_>, before: &Image, placements: &mu
             new
         });
         match earlier.and_then(|earlier| earlier.partition(one.partition_index)) {
-            Some(known) => Partition { placement, ..*known },
+            Some(known) => Partition { placement, is_fresh: false, ..*known },
             None => Partition::new(placement),
         }
     });

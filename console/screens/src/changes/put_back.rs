@@ -84,8 +84,9 @@ async fn run(call: &Call, action: &Action<PutBackInput>, change: &Change) -> Res
         keys.iter().map(|one| Difference::new(&one.name, one.after.as_ref(), one.before.as_ref())).collect::<Vec<_>>()
     };
     let (Outcome { preview, done, .. }, values) = match (&change.subject, &change.undo) {
-        (Subject::Group(id), Undo::Offsets { topics }) => {
-            let Outcome { preview, details, done, .. } = Box::pin(offsets::put_back(call, action, id, topics)).await?;
+        (Subject::Group(id), Undo::Offsets { topics, topic_ids }) => {
+            let Outcome { preview, details, done, .. } =
+                Box::pin(offsets::put_back(call, action, id, (topics, topic_ids))).await?;
             return Ok(Outcome {
                 done,
                 ..preview.outcome(PutBackDetails { offsets: Some(details), values: Vec::new() })

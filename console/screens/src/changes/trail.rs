@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_advice::audit::{describe, word};
+use ottla_advice::count;
 use ottla_audit::{Action, Event, Kind, TOPIC};
 use ottla_console_cluster::journal::{Change, Difference, Entry, Subject};
 use ottla_console_cluster::{Call, Connection, Operation, Problem, Tried, View};
@@ -23,10 +24,14 @@ use super::ECHO_MS;
 const RECORDS_MAX: i64 = 50_000;
 const BYTES_MAX: usize = 1 << 20;
 
+/// The milliseconds within which one author's events about single partitions count as one change.
+const SAME_CHANGE_MS: u64 = 2000;
+
 /// The longest wait of a page. The next request continues.
 const WAIT_MAX: Duration = Duration::from_secs(3);
 
 /// An event in the form of the journal's entries.
+#[derive(Clone)]
 pub(super) struct Audited {
     pub(super) entry: Entry,
     pub(super) action: Action,
@@ -139,8 +144,14 @@ impl Latest {
         }
         for stored in events {
             if self.next <= stored.offset.0 && !stored.event.action.is_access() {
-                self.bytes += stored.json.len();
-                self.events.push_back(Arc::new(audited(stored)));
+                let event = audited(stored);
+                match self.events.back_mut().filter(|last| last.is_continued_by(&event)) {
+                    Some(last) => self.bytes += Arc::make_mut(last).absorb(event),
+                    None => {
+                        self.bytes += event.bytes;
+                        self.events.push_back(Arc::new(event));
+                    }
+                }
             }
         }
         self.next = self.next.max(next.0);
@@ -152,6 +163,30 @@ impl Latest {
 
     fn drop_oldest(&mut self) {
         self.bytes -= self.events.pop_front().map_or(0, |event| event.bytes);
+    }
+}
+
+impl Audited {
+    /// Returns true if both are parts of one election or reassignment, which has an event for each partition.
+    fn is_continued_by(&self, next: &Audited) -> bool {
+        matches!(self.action, Action::Elect | Action::Reassign)
+            && (self.action, &self.entry.who, &self.origin) == (next.action, &next.entry.who, &next.origin)
+            && self.entry.at.abs_diff(next.entry.at) < SAME_CHANGE_MS
+    }
+
+    /// Adds the partitions of another event, and returns the bytes that this takes.
+    fn absorb(&mut self, next: Audited) -> usize {
+        let (own, other) =
+            (std::mem::replace(&mut self.entry.change, Change::new(Subject::Cluster, "")), next.entry.change);
+        let topic = other.topics().find(|topic| own.topics().all(|known| known != *topic)).map(str::to_owned);
+        let mut change = own.with_differences(other.differences);
+        let bytes = if change.more_differences == 0 { next.bytes } else { topic.as_ref().map_or(0, String::len) };
+        change.other_topics.extend(topic);
+        let verb = if self.action == Action::Elect { "Elected leaders" } else { "Reassigned replicas" };
+        let partitions = count(change.differences.len() + change.more_differences, "partition");
+        change.what = format!("{verb} of {partitions} in {}.", count(change.topics().count(), "topic"));
+        (self.entry.change, self.bytes) = (change, self.bytes + bytes);
+        bytes
     }
 }
 
@@ -182,6 +217,24 @@ fn subject(event: &Event) -> Subject {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_election_is_one_change() {
+        let stored = |offset: i64, time_ms, topic| {
+            let event = Event::new(time_ms, Action::Elect, Kind::Topic, topic);
+            Stored {
+                offset: Offset(offset),
+                event: event.with(&offset.to_string(), Some("1"), Some("2")),
+                json: vec![0; 9],
+            }
+        };
+        let first = (0..70).map(|offset| stored(offset, 0, if offset < 9 { "orders" } else { "refunds" }));
+        let mut latest = Latest::default();
+        latest.add(TopicId::default(), &Vec::from_iter(first.chain([stored(70, 60_000, "orders")])), Offset(71));
+        let rows = Vec::from_iter(latest.events.iter().map(|event| event.entry.change.what.as_str()));
+        assert_eq!(rows, ["Elected leaders of 70 partitions in 2 topics.", "Elected leaders of topic orders."]);
+        assert_eq!(latest.bytes, latest.events.iter().map(|event| event.bytes).sum::<usize>());
+    }
 
     #[test]
     fn the_copy_has_each_change_once_and_stays_within_its_size() {

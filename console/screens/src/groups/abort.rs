@@ -6,19 +6,10 @@ use ottla_advice::{count, duration, list};
 use ottla_client::admin::transactions::{Transaction, TransactionFilter};
 use ottla_client::{Admin, ClientError, Offset};
 use ottla_console_cluster::journal::{Change, Subject};
-use ottla_console_cluster::{Action, Call, Exact, Preview, Problem, Reply, Severity, Tried, command, now};
-use serde::Deserialize;
-use ts_rs::TS;
+use ottla_console_cluster::{Action, Call, Preview, Problem, Reply, Severity, Tried, command, now};
 
 use super::argument;
-
-/// The place at which the transaction begins. It identifies the transaction, so that a later one is not aborted.
-#[derive(Debug, Deserialize, TS)]
-pub(super) struct AbortInput {
-    topic: String,
-    partition: i32,
-    offset: Exact,
-}
+use super::page::MessagePlace;
 
 enum Found {
     Ended,
@@ -27,9 +18,10 @@ enum Found {
     Open(String, Transaction),
 }
 
+/// Takes the place at which the transaction begins. That identifies it, so that a later one is not aborted.
 pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
-    let action: Action<AbortInput> = call.json()?;
-    let AbortInput { topic, partition, offset } = &action.input;
+    let action: Action<MessagePlace> = call.json()?;
+    let MessagePlace { topic, partition, offset } = &action.input;
     let mut admin = call.visitor.admin().await?;
     let preview = Preview::new(call, format!("Abort the transaction that blocks {topic}-{partition}"));
     let found = find(&mut admin, &action.input).await.tried("find the transaction")?;
@@ -52,7 +44,7 @@ pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
     Ok(preview.done(what, ()))
 }
 
-async fn find(admin: &mut Admin, input: &AbortInput) -> Result<Found, ClientError> {
+async fn find(admin: &mut Admin, input: &MessagePlace) -> Result<Found, ClientError> {
     let name = (input.topic.clone(), input.partition);
     let producers = admin.producers(&[name.clone()].into()).await?.remove(&name).unwrap_or_default();
     let Some(producer) = producers.iter().find(|one| one.transaction_start == Some(Offset(input.offset.0))) else {
@@ -70,6 +62,7 @@ fn describe(preview: Preview, id: &str, transaction: &Transaction) -> Preview {
     let partitions = count(transaction.partitions.len(), "partition");
     let preview = preview
         .command(line)
+        .stands_on((transaction.producer_id, transaction.producer_epoch, transaction.started))
         .consequence(
             Severity::ActNow,
             format!("Its messages in {partitions} of {} are discarded for good.", list(topics)),
@@ -78,5 +71,5 @@ fn describe(preview: Preview, id: &str, transaction: &Transaction) -> Preview {
     let Some(started) = transaction.started else { return preview };
     let age = now().0.saturating_sub(started.0).max(0) as f64 / 1000.0;
     let left = duration((transaction.timeout.as_secs_f64() - age).max(0.0));
-    preview.consequence(Severity::Note, format!("It began {} ago. If you wait, it times out in {left}.", duration(age)))
+    preview.measurement(Severity::Note, format!("It began {} ago. If you wait, it times out in {left}.", duration(age)))
 }

@@ -13,7 +13,8 @@ pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
     let mut present = Present::observe(call, id).await?;
     let kind = present.group.as_ref().ok_or_else(|| Problem::not_found("group", id))?.kind;
     let line = command(["ottla", "groups", "delete", &argument("--group", id)]);
-    let mut preview = Preview::new(call, format!("Delete group {id}")).command(&line).confirmed_by(id);
+    let preview = Preview::new(call, format!("Delete group {id}")).command(&line).confirmed_by(id);
+    let mut preview = present.pin(preview, &present.commits.keys().cloned().collect()).await?;
     // Committing the old offsets would create a consumer group, whose id a share group could not take again.
     let lasting = present.is_share().then_some("A share group cannot be put back.");
     let gone = present.commits.keys().map(|name| (name.clone(), None)).collect();

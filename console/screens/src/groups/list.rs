@@ -50,11 +50,13 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
     let readers = groups.iter().filter(|one| one.lag.is_some() || !one.group.is_for_coordination());
     let standings = readers.map(|one| Standing {
         id: &one.group.id,
-        lag: one.lag.map(|lag| lag.messages),
+        is_uncertain: one.lag.is_some_and(|lag| lag.direction == Direction::Uncommitted),
         seconds_behind: one.lag.and_then(|lag| lag.time).map(|time| time.as_secs_f64()),
         has_members: one.group.has_members(),
     });
-    let (count, sentence) = (groups.len(), summarize(&standings.collect::<Vec<_>>()));
+    let (freshness, gap) = (view.freshness(), view.groups_gap().cloned());
+    let is_complete = gap.is_none() && freshness.problem.is_none();
+    let (count, sentence) = (groups.len(), summarize(&standings.collect::<Vec<_>>(), is_complete));
     groups.retain(|one| window.admits(&one.group.id) || one.readings().any(|reading| window.admits(&reading.topic)));
     // Groups that keep up stay in the order of their names, or they would trade places with every commit.
     let behind =
@@ -65,7 +67,6 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
         "lag" => window.page_by_key(groups, |one| one.lag.map(|lag| lag.messages)),
         _ => window.page_by_key(groups, |one| (one.lag.is_some(), behind(one))),
     };
-    let (freshness, gap) = (view.freshness(), view.groups_gap().cloned());
     Ok(Reply::json(&GroupList { sentence, freshness, gap, count, page: page.map(row) }))
 }
 
@@ -76,7 +77,7 @@ fn row(one: GroupLag<'_>) -> GroupRow {
         kind: if group.is_for_coordination() { group.protocol.to_string() } else { group.kind.to_string() },
         has_members: group.has_members(),
         direction: one.lag.map(|lag| lag.direction),
-        lag: one.lag.map(|lag| lag.messages.into()),
+        lag: one.lag.and_then(|lag| lag.messages).map(Exact::from),
         seconds_behind: one.lag.and_then(|lag| lag.time).map(|time| time.as_secs_f64()),
         history: one.history().map(|series| series.thinned(POINTS)),
         topics: one.readings().take(TOPICS_MAX).map(|reading| reading.topic.to_string()).collect(),

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-use ottla_advice::{PartitionName, count};
+use ottla_advice::PartitionName;
 use ottla_client::admin::groups::{Commits, Group};
 use ottla_client::admin::reset::{Destination, Reset, ResetError};
 use ottla_client::{Admin, ClientError, Offset, Offsets};
 use ottla_console_cluster::journal::{Change, Difference, MovedOffset, Subject, Undo, can_keep};
 use ottla_console_cluster::{Action, Call, Exact, Operation, Outcome, Preview, Problem, Severity, Tried, command};
 use ottla_http::StatusCode;
+use ottla_observer::reset::{consequences, shift, topic_ids};
 use serde::Serialize;
 use ts_rs::TS;
 
@@ -38,8 +39,6 @@ struct MoveRow {
     after: Option<Exact>,
     /// The messages that are skipped, or read again if negative.
     shift: Option<Exact>,
-    /// The lag afterwards.
-    lag: Option<Exact>,
 }
 
 /// A group as it is now, with the visitor's connection.
@@ -48,6 +47,8 @@ pub(super) struct Present<'a> {
     /// `None` if it does not exist.
     pub(super) group: Option<Group>,
     pub(super) commits: Commits,
+    /// The ids of the topics that the action is about.
+    topic_ids: BTreeMap<String, String>,
     pub(super) admin: Admin,
 }
 
@@ -71,7 +72,14 @@ impl<'a> Present<'a> {
         } else {
             admin.group_commits(id).await.tried(&attempt)?
         };
-        Ok(Present { id, group, commits, admin })
+        Ok(Present { id, group, commits, topic_ids: BTreeMap::new(), admin })
+    }
+
+    /// Notes the partitions that the action is about. Their offsets and their topics must not change before it is applied.
+    pub(super) async fn pin(&mut self, preview: Preview, names: &BTreeSet<PartitionName>) -> Result<Preview, Problem> {
+        self.topic_ids = topic_ids(&mut self.admin, names.iter()).await.tried("read the group's topics")?;
+        Ok(preview
+            .stands_on((&self.topic_ids, Vec::from_iter(names.iter().map(|name| (name, self.commits.get(name)))))))
     }
 
     pub(super) fn is_share(&self) -> bool {
@@ -111,7 +119,8 @@ impl<'a> Present<'a> {
             .iter()
             .map(|(name, after)| Difference::new(format!("{}-{}", name.0, name.1), self.offset(name), *after));
         let change = Change::new(Subject::Group(self.id.to_owned()), what).with_differences(differences);
-        Change { other_topics: topics.keys().cloned().collect(), ..change }.with_undo(Undo::Offsets { topics })
+        let change = Change { other_topics: topics.keys().cloned().collect(), ..change };
+        change.with_undo(Undo::Offsets { topics, topic_ids: self.topic_ids.clone() })
     }
 
     /// Says whether the journal can put these new offsets back.
@@ -128,13 +137,16 @@ impl<'a> Present<'a> {
     pub(super) async fn carry_out<Input: Sync>(
         mut self,
         (call, action): (&Call, &Action<Input>),
-        (preview, what): (Preview, String),
+        (mut preview, what): (Preview, String),
         plan: &Plan,
     ) -> Result<Outcome<MoveDetails>, Problem> {
         let moved = plan.resets.iter().filter(|one| one.old != Some(one.new));
         let moved = moved.map(|one| (one.partition.clone(), Some(one.new)));
         let new: BTreeMap<_, _> = moved.chain(plan.deleted.iter().map(|name| (name.clone(), None))).collect();
-        let mut preview = self.check_rights(call, self.promise(describe(preview, plan), &new), plan).await?;
+        for (severity, text) in consequences(&plan.resets, plan.deleted.len()) {
+            preview = preview.consequence(severity.into(), text);
+        }
+        preview = self.check_rights(call, self.promise(preview.stands_on(&new), &new), plan).await?;
         preview = members::require_still(call, preview, self.group.as_ref()).await;
         if new.is_empty() {
             preview = preview.refused("The group is at these offsets already.", "Nothing needs to be moved.");
@@ -155,6 +167,7 @@ impl<'a> Present<'a> {
         if !made.is_empty() {
             let change = Change { command: preview.command.clone(), ..self.change(what.clone(), &made) };
             call.cluster.journal().record(call.visitor.principal(), change).await;
+            call.cluster.forget_samples(self.id);
             call.cluster.refresh().await;
         }
         written.tried(format_args!("set the offsets of group {}", self.id)).map_err(|problem| {
@@ -200,8 +213,7 @@ impl<'a> Present<'a> {
             partition: name.1,
             before: self.offset(name).map(Exact::from),
             after: reset.map(|one| one.new.into()),
-            shift: reset.and_then(shift).map(Exact),
-            lag: reset.map(|one| Exact(one.end.0 - one.new.0)),
+            shift: reset.map(shift).map(Exact),
         };
         let moved = plan.resets.iter().map(|one| row(&one.partition, Some(one)));
         let mut rows: Vec<MoveRow> = moved.chain(plan.deleted.iter().map(|name| row(name, None))).collect();
@@ -214,23 +226,41 @@ impl<'a> Present<'a> {
     }
 }
 
-/// Previews or applies the offsets that a group had before a change, unless it has committed since.
+/// Previews or applies the offsets that a group had before a change, unless it has committed since or a topic is
+/// no longer the same.
 pub(crate) async fn put_back<Input: Sync>(
     call: &Call,
     action: &Action<Input>,
     id: &str,
-    topics: &BTreeMap<String, Vec<MovedOffset>>,
+    (topics, ids): (&BTreeMap<String, Vec<MovedOffset>>, &BTreeMap<String, String>),
 ) -> Result<Outcome<MoveDetails>, Problem> {
     let mut present = Present::observe(call, id).await?;
     let moved = topics.iter().flat_map(|(topic, all)| all.iter().map(|one| ((topic.clone(), one.partition), one)));
-    let moved: BTreeMap<PartitionName, &MovedOffset> = moved.collect();
+    let mut moved: BTreeMap<PartitionName, &MovedOffset> = moved.collect();
+    let preview = Preview::new(call, format!("Put back the offsets of group {id}"));
+    let mut preview = present.pin(preview, &moved.keys().cloned().collect()).await?;
+    for topic in topics.keys() {
+        if present.topic_ids.get(topic).is_none_or(|now| ids.get(topic).is_some_and(|then| then != now)) {
+            let reason =
+                format!("Topic {topic} was deleted since, and its old offsets fit no other topic of that name.");
+            preview = preview.refused(reason, "The command, if there is one, puts back those of the other topics.");
+            moved.retain(|name, _| name.0 != *topic);
+        }
+    }
     let old: Offsets = moved.iter().filter_map(|(name, one)| Some((name.clone(), Offset(one.before?)))).collect();
     let mut plan = present.plan(&old.keys().cloned().collect(), &Destination::Each(old)).await?;
     plan.metadata = moved.iter().map(|(name, one)| (name.clone(), one.metadata.clone())).collect();
     let new_ones = moved.iter().filter(|(name, one)| one.before.is_none() && present.commits.contains_key(*name));
     // A share group's offsets cannot be deleted for single partitions.
     plan.deleted = new_ones.filter(|_| !present.is_share()).map(|(name, _)| name.clone()).collect();
-    let mut preview = Preview::new(call, format!("Put back the offsets of group {id}")).command(commands(id, &plan));
+    preview.command = Some(commands(id, &plan)).filter(|lines| !lines.is_empty());
+    if let Some(one) = plan.resets.iter().find(|one| 0 < shift(one) && !ids.contains_key(&one.partition.0)) {
+        let reason = format!(
+            "This would skip messages, and the entry does not show that {} is still the same topic.",
+            one.partition.0
+        );
+        preview = preview.refused(reason, "If the topic was not created anew since, run the command.");
+    }
     if let Some((name, one)) = moved.iter().find(|(name, one)| present.offset(name).map(|now| now.0) != one.after) {
         let text = |offset: Option<i64>| offset.map_or("no offset".to_owned(), |offset| format!("offset {offset}"));
         let (now, then) = (text(present.offset(name).map(|now| now.0)), text(one.after));
@@ -240,45 +270,6 @@ pub(crate) async fn put_back<Input: Sync>(
         );
     }
     present.carry_out((call, action), (preview, format!("Put back the offsets of group {id}.")), &plan).await
-}
-
-/// Returns the messages that a reset skips, or repeats if negative. Those that were deleted count as neither.
-fn shift(reset: &Reset) -> Option<i64> {
-    Some(reset.new.0 - reset.old?.max(reset.start).min(reset.end).0)
-}
-
-fn describe(mut preview: Preview, plan: &Plan) -> Preview {
-    let total = |sign: i64| {
-        let shifts = plan.resets.iter().filter_map(shift).filter(|shift| shift.signum() == sign);
-        shifts.fold(0_usize, |sum, shift| sum.saturating_add(shift.unsigned_abs() as usize))
-    };
-    let partitions = |is_meant: fn(&Reset) -> bool| plan.resets.iter().filter(|one| is_meant(one)).count();
-    let texts = [
-        (total(1), Severity::Look, "message", "The group skips {}."),
-        (total(-1), Severity::Look, "message", "The group reads {} again."),
-        (
-            partitions(|one| one.old.is_none()),
-            Severity::Note,
-            "partition",
-            "The group gets an offset in {} where it has none.",
-        ),
-        (
-            plan.deleted.len(),
-            Severity::Look,
-            "partition",
-            "The group loses its offset in {}, where auto.offset.reset then decides.",
-        ),
-        (
-            partitions(|one| one.is_clamped),
-            Severity::Note,
-            "partition",
-            "In {}, the offset is out of range, so the nearer end is used.",
-        ),
-    ];
-    for (number, severity, noun, text) in texts.into_iter().filter(|(number, ..)| 0 < *number) {
-        preview = preview.consequence(severity, text.replace("{}", &count(number, noun)));
-    }
-    preview
 }
 
 /// Returns the commands that write a plan. The topics exist, so their names are harmless in a here-document.

@@ -7,7 +7,7 @@ use ottla_advice::{GroupFacts, Kind, Lead, PartitionName};
 use ottla_console_cluster::{
     Advice, Call, Exact, Operation, Page, Problem, Refusal, Reply, Series, Time, WatchedGroup, Window, command,
 };
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::members::{MemberRow, locate};
@@ -36,8 +36,8 @@ pub(super) struct GroupPage {
     history: Option<Series>,
     /// The last time at which the console saw it with members, if it has none now.
     had_members_at: Option<Time>,
-    /// `null` if the coordinator does not tell this visitor.
-    last_rebalance: Option<LastRebalance>,
+    /// The time of the latest rebalance, and its cause as a clause; `null` if the coordinator does not tell this visitor.
+    last_rebalance: Option<(Time, String)>,
     member_count: usize,
     members: Vec<MemberRow>,
     /// The members that have left in the last half minute.
@@ -45,14 +45,6 @@ pub(super) struct GroupPage {
     topics: Vec<String>,
     /// The longest wait first.
     partitions: Page<PartitionRow>,
-}
-
-/// The event that began a group's latest rebalance.
-#[derive(Debug, Serialize, TS)]
-struct LastRebalance {
-    at: Time,
-    /// The member and the cause, as a clause.
-    reason: String,
 }
 
 /// A remedy that the page offers as a button, by the kind of its finding.
@@ -75,11 +67,11 @@ enum Offer {
 }
 
 /// The place of a message.
-#[derive(Clone, Debug, Serialize, TS)]
+#[derive(Clone, Debug, Deserialize, Serialize, TS)]
 pub(super) struct MessagePlace {
-    topic: String,
-    partition: i32,
-    offset: Exact,
+    pub(super) topic: String,
+    pub(super) partition: i32,
+    pub(super) offset: Exact,
 }
 
 #[derive(Debug, Serialize, TS)]
@@ -91,7 +83,7 @@ struct PartitionRow {
     /// The offset of the first unread message.
     next: Option<Exact>,
     end: Exact,
-    lag: Option<Exact>,
+    lag: Exact,
     seconds_behind: Option<f64>,
     is_behind: bool,
     /// The client ids of the members that it is assigned to. Only a share group has several.
@@ -115,6 +107,9 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
     if listed.is_some_and(|one| one.group.is_for_coordination()) && progress.is_empty() && report.findings.is_empty() {
         report.summary = format!("Group {id} only coordinates its members. It reads no topics, so it has no lag.");
     }
+    if view.hides_topics_of(id) {
+        report.summary += " This leaves out topics that you may not see.";
+    }
     let row = |(id, one): (&String, &Member)| MemberRow::new(id, &one.client_id, &one.host, one.partitions.len());
     let former = facts.earlier.iter().flat_map(|sample| &sample.value.members);
     let former: BTreeMap<_, _> = former.filter(|(id, _)| !latest.members.contains_key(*id)).collect();
@@ -125,7 +120,9 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
     // A consumer that crashes on a message leaves the group, so that no partition counts as stuck.
     let may_crash = report.findings.iter().any(|one| matches!(one.kind, Kind::NobodyReads | Kind::MembersChurn));
     let oldest = progress.iter().find(|one| may_crash && one.is_behind);
-    let rates = listed.and_then(|one| one.lag);
+    let rates = listed.and_then(|one| one.lag?.rates);
+    let lag = progress.iter().map(|one| one.lag).reduce(usize::saturating_add).filter(|_| latest.unmeasured == 0);
+    let longest = progress.iter().filter_map(|one| one.age).max_by(f64::total_cmp);
     let page = GroupPage {
         is_still_watching,
         command: command(["ottla", "why"].into_iter().chain(id.starts_with('-').then_some("--")).chain([id])),
@@ -133,24 +130,21 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
         next_message: stuck.or_else(|| Some(place(oldest?.name, facts.unread.get(oldest?.name)?.value?.offset.0))),
         kind: listed.map(|one| one.group.kind.to_string()),
         state: latest.state.clone(),
-        lag: progress.iter().map(|one| one.lag).reduce(usize::saturating_add).map(Exact::from),
-        seconds_behind: progress.iter().filter_map(|one| one.seconds_behind).max_by(f64::total_cmp),
-        read_per_second: rates.map(|lag| lag.read_per_second),
-        written_per_second: rates.map(|lag| lag.written_per_second),
+        lag: lag.map(Exact::from),
+        seconds_behind: longest.filter(|_| lag.is_some()).or((lag == Some(0)).then_some(0.0)),
+        read_per_second: rates.map(|rates| rates.read),
+        written_per_second: rates.map(|rates| rates.written),
         history: listed.and_then(|one| one.history()),
         had_members_at: listed
             .and_then(|one| one.group.had_members_at)
             .filter(|_| latest.members.is_empty())
             .map(Time::from),
-        last_rebalance: facts
-            .last_rebalance
-            .clone()
-            .map(|last| LastRebalance { at: last.at.into(), reason: last.reason }),
+        last_rebalance: facts.last_rebalance.clone().map(|last| (last.at.into(), last.reason)),
         member_count: latest.members.len(),
         members: locate(call, members).await,
         former_members: locate(call, former_members).await,
         topics: latest.partitions.keys().map(|name| name.0.clone()).collect::<BTreeSet<_>>().into_iter().collect(),
-        partitions: partitions(&facts, &progress, &window),
+        partitions: partitions(&facts, progress, &window),
         advice: report.into(),
     };
     Ok(Reply::json(&page))
@@ -179,25 +173,21 @@ fn offer(lead: &Lead) -> Option<Offer> {
     })
 }
 
-fn partitions(facts: &GroupFacts, progress: &[Progress<'_>], window: &Window) -> Page<PartitionRow> {
-    let latest = &facts.latest.value;
-    let measured: BTreeMap<_, _> = progress.iter().map(|one| (one.name, one)).collect();
-    // The others stay in the order of their names.
-    let behind = progress.iter().filter(|one| one.is_behind).map(|one| one.name);
-    let others = latest.partitions.keys().filter(|name| !measured.get(name).is_some_and(|one| one.is_behind));
-    let names: Vec<_> = behind.chain(others).filter(|name| window.admits(&format!("{}-{}", name.0, name.1))).collect();
-    window.cut(names.into_iter()).map(|name| {
-        let (position, progress) = (latest.partitions[name], measured.get(name));
-        let readers = latest.members.values().filter(|member| member.partitions.contains(name));
+fn partitions(facts: &GroupFacts, mut all: Vec<Progress<'_>>, window: &Window) -> Page<PartitionRow> {
+    all.retain(|one| window.admits(&format!("{}-{}", one.name.0, one.name.1)));
+    // Those that are behind keep their order, and the others follow by name.
+    all.sort_by_key(|one| (!one.is_behind).then_some(one.name));
+    window.cut(all.into_iter()).map(|Progress { name, position, lag, age, is_behind, .. }| {
+        let readers = facts.latest.value.members.values().filter(|member| member.partitions.contains(name));
         PartitionRow {
             topic: name.0.clone(),
             partition: name.1,
             committed: position.committed.map(Exact::from),
             next: facts.unread.get(name).and_then(|seen| seen.value).map(|unread| unread.offset.into()),
             end: position.end.into(),
-            lag: progress.map(|one| one.lag.into()),
-            seconds_behind: progress.and_then(|one| one.seconds_behind),
-            is_behind: progress.is_some_and(|one| one.is_behind),
+            lag: lag.into(),
+            seconds_behind: age,
+            is_behind,
             readers: readers.map(|member| member.client_id.clone()).collect(),
         }
     })

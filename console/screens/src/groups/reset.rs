@@ -7,6 +7,7 @@ use ottla_client::admin::reset::Destination;
 use ottla_client::{Edge, Offset};
 use ottla_console_cluster::{Action, Basis, Call, Preview, Problem, Reply, Severity, Tried, Zone, command};
 use ottla_http::StatusCode;
+use ottla_text::number::ungrouped;
 use ottla_vocabulary::Timestamp;
 use serde::Deserialize;
 use ts_rs::TS;
@@ -46,15 +47,17 @@ pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
     let (to, option, words) = destination(input, &call.zone, moment)?;
     let mut present = Present::observe(call, id).await?;
     present.group.as_ref().ok_or_else(|| Problem::not_found("group", id))?;
-    let (mut partitions, selection) = select(&mut present, input).await?;
+    let (partitions, selection) = select(&mut present, input).await?;
+    let mut plan = present.plan(&partitions, &to).await?;
     // The ends of the logs have moved since the preview, and the group must skip no more than it showed.
-    let previewed = action.basis.as_ref().map(Basis::offsets);
-    partitions.retain(|name| previewed.as_ref().is_none_or(|offsets| offsets.contains_key(name)));
-    let previewed = previewed.map(Destination::Each);
-    let plan = present.plan(&partitions, previewed.as_ref().unwrap_or(&to)).await?;
+    let previewed = action.basis.as_ref().map(Basis::offsets).unwrap_or_default();
+    for one in &mut plan.resets {
+        one.new = previewed.get(&one.partition).map_or(one.new, |offset| one.end.min(one.start.max(*offset)));
+    }
     let line =
         command(["ottla", "groups", "reset-offsets", &argument("--group", id), &selection, &option, "--execute"]);
-    let mut preview = Preview::new(call, format!("Move the offsets of group {id}")).command(line);
+    let preview = Preview::new(call, format!("Move the offsets of group {id}")).command(line);
+    let mut preview = present.pin(preview, &partitions).await?;
     preview.basis = Some(Basis::new(moment, plan.resets.iter().map(|one| (one.partition.clone(), one.new))));
     if input.topic.is_none() && call.view().await.is_ok_and(|view| view.hides_topics_of(id)) {
         let text = "The group also has offsets in topics that you may not see. Those stay as they are.";
@@ -77,9 +80,7 @@ pub(super) async fn act(call: &Call) -> Result<Reply, Problem> {
 /// Returns the destination, as a value, as the command's option, and in words.
 fn destination(input: &MoveInput, zone: &Zone, now: Timestamp) -> Result<(Destination, String, String), Problem> {
     let number = |least: i64, rule: &str| {
-        // Numbers are shown with spaces between the thousands.
-        let digits: String = input.value.chars().filter(|one| !one.is_whitespace()).collect();
-        let parsed = digits.parse::<i64>().ok().filter(|number| least <= *number);
+        let parsed = ungrouped(&input.value).trim().parse::<i64>().ok().filter(|number| least <= *number);
         parsed.ok_or_else(|| Problem::invalid("value", rule, &input.value, "Correct the number."))
     };
     let offset = || number(0, "must be an offset: a whole number from 0");
@@ -121,9 +122,11 @@ async fn select(present: &mut Present<'_>, input: &MoveInput) -> Result<(BTreeSe
         return Ok((numbers.map(|number| (name.clone(), number)).collect(), format!("--topic={name}")));
     }
     let number =
-        input.partition.trim().parse::<i32>().ok().filter(|number| numbers.contains(number)).ok_or_else(|| {
-            let rule = format!("must be a number from 0 to {}", numbers.end - 1);
-            Problem::invalid("partition", &rule, &input.partition, "Leave it empty to move all partitions.")
-        })?;
+        ungrouped(&input.partition).trim().parse::<i32>().ok().filter(|number| numbers.contains(number)).ok_or_else(
+            || {
+                let rule = format!("must be a number from 0 to {}", numbers.end - 1);
+                Problem::invalid("partition", &rule, &input.partition, "Leave it empty to move all partitions.")
+            },
+        )?;
     Ok(([(name.clone(), number)].into(), format!("--topic={name}:{number}")))
 }

@@ -109,7 +109,7 @@ pub(super) async fn page(call: &Call, name: &str) -> Result<Reply, Problem> {
         name: resource.name.clone(),
         owner: resource.owner.as_ref().map(ToString::to_string),
         // The message may quote settings.
-        trouble: resource.trouble().map(|one| one.message).filter(|_| allowed.contains(Operation::DescribeConfigs)),
+        trouble: resource.trouble().filter(|_| allowed.contains(Operation::DescribeConfigs)),
     });
     Ok(Reply::json(&TopicPage {
         opening: headline.into(),

@@ -16,7 +16,11 @@ origin: string | null, what: string, isWarning: boolean,
 /**
  * The screen and the name of the subject's page, if it still has one.
  */
-page: [string, string] | null, differences: Array<ValueChange>, moreDifferences: number, command: string | null,
+page: [string, string] | null, differences: Array<ValueChange>,
+/**
+ * True if a missing value was not recorded, rather than not set.
+ */
+isOneSided: boolean, moreDifferences: number, command: string | null,
 /**
  * The input of `put-back`, if it can be put back.
  */

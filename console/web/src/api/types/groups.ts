@@ -3,11 +3,6 @@
 import type { Advice, Direction, Exact, Freshness, Page, Problem, Refusal, Series, Time } from "./shared";
 
 /**
- * The place at which the transaction begins. It identifies the transaction, so that a later one is not aborted.
- */
-export type AbortInput = { topic: string, partition: number, offset: Exact, };
-
-/**
  * The groups in sight.
  */
 export type GroupList = { sentence: string, freshness: Freshness,
@@ -53,9 +48,9 @@ history: Series | null,
  */
 hadMembersAt: Time | null,
 /**
- * `null` if the coordinator does not tell this visitor.
+ * The time of the latest rebalance, and its cause as a clause; `null` if the coordinator does not tell this visitor.
  */
-lastRebalance: LastRebalance | null, memberCount: number, members: Array<MemberRow>,
+lastRebalance: [Time, string] | null, memberCount: number, members: Array<MemberRow>,
 /**
  * The members that have left in the last half minute.
  */
@@ -83,15 +78,6 @@ direction: Direction | null, lag: Exact | null, secondsBehind: number | null,
  * The seconds behind in the last hour.
  */
 history: Series | null, topics: Array<string>, moreTopics: number, };
-
-/**
- * The event that began a group's latest rebalance.
- */
-export type LastRebalance = { at: Time,
-/**
- * The member and the cause, as a clause.
- */
-reason: string, };
 
 /**
  * The pod that has a member's address now.
@@ -162,11 +148,7 @@ export type MoveRow = { topic: string, partition: number, before: Exact | null, 
 /**
  * The messages that are skipped, or read again if negative.
  */
-shift: Exact | null,
-/**
- * The lag afterwards.
- */
-lag: Exact | null, };
+shift: Exact | null, };
 
 export type MoveTo = "time" | "earliest" | "latest" | "shift" | "offset" | "past";
 
@@ -179,7 +161,7 @@ export type PartitionRow = { topic: string, partition: number, committed: Exact 
 /**
  * The offset of the first unread message.
  */
-next: Exact | null, end: Exact, lag: Exact | null, secondsBehind: number | null, isBehind: boolean,
+next: Exact | null, end: Exact, lag: Exact, secondsBehind: number | null, isBehind: boolean,
 /**
  * The client ids of the members that it is assigned to. Only a share group has several.
  */

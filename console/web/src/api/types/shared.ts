@@ -20,7 +20,11 @@ confirmation?: string,
 /**
  * The basis of the preview that the visitor has seen. Without it, the action applies to the present.
  */
-basis?: Basis, };
+basis?: Basis,
+/**
+ * The seal of the preview that the visitor has seen.
+ */
+seal?: string, };
 
 /**
  * The sentence that opens a screen, and the findings behind it.
@@ -68,7 +72,7 @@ text: string, };
 /**
  * The trend of a lag, from best to worst.
  */
-export type Direction = "keeps-up" | "unknown" | "catching-up" | "stopped" | "falling-behind" | "stalled";
+export type Direction = "keeps-up" | "catching-up" | "unknown" | "uncommitted" | "stopped" | "falling-behind" | "stalled";
 
 /**
  * An offset, a size or a count, as decimal digits.
@@ -153,7 +157,11 @@ details: Details,
 /**
  * The sentence that reports the change, once it is made.
  */
-done: string | null, };
+done: string | null,
+/**
+ * The hash of the preview, which the page sends back to apply the action.
+ */
+seal: string, };
 
 /**
  * Some rows of a table.

@@ -66,6 +66,7 @@ function Entry({ row, refusal }: { row: ChangeRow; refusal: Refusal | null }) {
   const [screen, name] = row.page ?? [];
   const address = screen === "groups" && name ? toGroup(name) : screen && to(name ? [screen, name] : screen);
   const what = <bdi>{row.what}</bdi>;
+  const values = <Values values={row.differences} isOneSided={row.isOneSided} />;
   return (
     <li className={styles.entry} data-testid="change">
       <span className={styles.time}>{time && `${time.second} ${time.zone}`}</span>
@@ -80,7 +81,7 @@ function Entry({ row, refusal }: { row: ChangeRow; refusal: Refusal | null }) {
             what
           )}
         </p>
-        <Values values={isLong ? [] : row.differences} />
+        {!isLong && values}
         {(isLong || row.command) && (
           <Details
             summary={
@@ -89,7 +90,7 @@ function Entry({ row, refusal }: { row: ChangeRow; refusal: Refusal | null }) {
                 : "Command"
             }
           >
-            {isLong && <Values values={row.differences} />}
+            {isLong && values}
             {0 < row.moreDifferences && <Soft>and {row.moreDifferences} more</Soft>}
             {row.command && <Command label="As it was recorded">{row.command}</Command>}
           </Details>
@@ -102,13 +103,7 @@ function Entry({ row, refusal }: { row: ChangeRow; refusal: Refusal | null }) {
         )}
         {row.isUnsaved && <Mark state="look">Not stored yet</Mark>}
       </div>
-      <span className={styles.who}>
-        {row.who ? (
-          <Name>{row.who}</Name>
-        ) : (
-          <Soft>{row.source === "audit" ? "no author recorded" : "outside the console"}</Soft>
-        )}
-      </span>
+      <span className={styles.who}>{row.who ? <Name>{row.who}</Name> : <Soft>author not known</Soft>}</span>
       <span className={styles.act}>
         {row.deletedTopic && (
           <Link to={to("topics", { show: "trash", filter: row.deletedTopic })}>Find in the trash</Link>
@@ -134,7 +129,7 @@ function Entry({ row, refusal }: { row: ChangeRow; refusal: Refusal | null }) {
   );
 }
 
-function Values({ values }: { values: ValueChange[] }) {
+function Values({ values, isOneSided }: { values: ValueChange[]; isOneSided?: boolean }) {
   const shown = (name: string, value: string | null) => {
     if (value === null) return <Soft>none</Soft>;
     const words = inWords(name, value);
@@ -154,7 +149,11 @@ function Values({ values }: { values: ValueChange[] }) {
             <Name>{name}</Name>
           </dt>
           <dd>
-            <Change before={shown(name, before)} after={shown(name, after)} />
+            {isOneSided && (before === null || after === null) ? (
+              (before ?? after) !== null && shown(name, before ?? after)
+            ) : (
+              <Change before={shown(name, before)} after={shown(name, after)} />
+            )}
           </dd>
         </Fragment>
       ))}

@@ -142,13 +142,18 @@ function Nothing({ isNarrowed }: { isNarrowed: boolean }) {
 
 function Pages({ page: { start, total, rows } }: { page: TimeLine["page"] }) {
   const end = start + rows.length;
+  const link = (start: number, label: string) => (
+    <Link to={withParams({ start })} onClick={() => scrollTo(0, 0)}>
+      {label}
+    </Link>
+  );
   return (
     <Row gap={16}>
       <Soft>
         {formatCount(start + 1)} to {formatCount(end)} of {formatCount(total)}
       </Soft>
-      {0 < start && <Link to={withParams({ start: Math.max(0, start - COUNT) })}>Later changes</Link>}
-      {end < total && <Link to={withParams({ start: end })}>Earlier changes</Link>}
+      {0 < start && link(Math.max(0, start - COUNT), "Later changes")}
+      {end < total && link(end, "Earlier changes")}
     </Row>
   );
 }

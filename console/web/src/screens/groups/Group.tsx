@@ -99,40 +99,20 @@ function Actions({ id, topics, rights }: { id: string; topics: string[]; rights?
 }
 
 function Remedy({ offer, open }: { offer: Offer; open: Open }) {
-  switch (offer.kind) {
-    case "deleted-unread":
-      return (
-        <Button
-          aria-haspopup="dialog"
-          onClick={() =>
-            open((close) => <ChangeSetting topic={offer.topic} name={offer.key} value={offer.value} onClose={close} />)
-          }
-        >
-          Keep messages longer
-        </Button>
-      );
-    case "open-transaction":
-      return (
-        <Button
-          aria-haspopup="dialog"
-          onClick={() =>
-            open((close) => (
-              <ActionDialog
-                danger
-                label="Abort the transaction"
-                path="groups/abort"
-                input={offer.place}
-                onClose={close}
-              />
-            ))
-          }
-        >
-          Abort the transaction
-        </Button>
-      );
-    case "quota":
-      return <Button to={to("access", { tab: "quotas", filter: offer.name })}>Open the quota</Button>;
-  }
+  if (offer.kind === "quota")
+    return <Button to={to("access", { tab: "quotas", filter: offer.name })}>Open the quota</Button>;
+  const label = offer.kind === "deleted-unread" ? "Keep messages longer" : "Abort the transaction";
+  const dialog = (close: () => void) =>
+    offer.kind === "deleted-unread" ? (
+      <ChangeSetting topic={offer.topic} name={offer.key} value={offer.value} onClose={close} />
+    ) : (
+      <ActionDialog danger label={label} path="groups/abort" input={offer.place} onClose={close} />
+    );
+  return (
+    <Button aria-haspopup="dialog" onClick={() => open(dialog)}>
+      {label}
+    </Button>
+  );
 }
 
 interface WaitingProps {
@@ -176,10 +156,7 @@ function Standing({ group }: { group: GroupPage }) {
     <>
       <Figures
         facts={[
-          [
-            "Behind",
-            secondsBehind === null && lag !== "0" ? null : formatDuration(Math.round(secondsBehind ?? 0) * 1000),
-          ],
+          ["Behind", secondsBehind === null ? null : formatDuration(Math.round(secondsBehind) * 1000)],
           ["Unread messages", <Count key="lag" value={lag} />],
           ["Arriving", writtenPerSecond === null ? null : formatRate(writtenPerSecond)],
           ["Being read", readPerSecond === null ? null : formatRate(readPerSecond)],
@@ -187,9 +164,9 @@ function Standing({ group }: { group: GroupPage }) {
         ]}
       />
       {lastRebalance && (
-        <Section title="Last rebalance" note={<Time at={lastRebalance.at} />}>
+        <Section title="Last rebalance" note={<Time at={lastRebalance[0]} />}>
           <Text>
-            It began because <bdi>{lastRebalance.reason}</bdi>.
+            It began because <bdi>{lastRebalance[1]}</bdi>.
           </Text>
         </Section>
       )}

@@ -10,7 +10,6 @@ import {
   formatCount,
   formatEstimate,
   Loaded,
-  Mark,
   Name,
   None,
   Page,
@@ -24,7 +23,7 @@ import {
   WindowTable,
 } from "../../parts";
 import { toGroup } from "./address";
-import { DIRECTIONS } from "./Trend";
+import { Trend } from "./Trend";
 
 const isBehind = (row: GroupRow) => row.direction !== null && row.direction !== "keeps-up";
 
@@ -48,8 +47,11 @@ function behind(row: GroupRow) {
 
 function trend(row: GroupRow) {
   if (row.direction === null) return <Soft>{isReader(row) ? "No offsets" : "Reads no topics"}</Soft>;
-  const [state, words] = DIRECTIONS[row.direction];
-  return isBehind(row) ? <Mark state={state}>{words}</Mark> : <Soft>{row.hasMembers ? words : "No members"}</Soft>;
+  return isBehind(row) ? (
+    <Trend direction={row.direction} />
+  ) : (
+    <Soft>{row.hasMembers ? "Keeps up" : "No members"}</Soft>
+  );
 }
 
 function topics({ topics, moreTopics }: GroupRow) {

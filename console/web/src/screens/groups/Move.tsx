@@ -85,13 +85,8 @@ export function Move({ group, topics, onClose }: { group: string; topics: string
 }
 
 export function StepPast({ group, place, onClose }: { group: string; place: MessagePlace; onClose: () => void }) {
-  const input: MoveInput = {
-    group,
-    topic: place.topic,
-    partition: String(place.partition),
-    to: "past",
-    value: place.offset,
-  };
+  const { topic, partition, offset } = place;
+  const input: MoveInput = { group, topic, partition: String(partition), to: "past", value: offset };
   return (
     <ActionDialog
       wide

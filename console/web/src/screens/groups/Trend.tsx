@@ -3,10 +3,11 @@
 import type { Direction } from "../../api/types/shared";
 import { Mark, type State } from "../../parts";
 
-export const DIRECTIONS: Record<Direction, [State, string]> = {
+const DIRECTIONS: Record<Direction, [State, string]> = {
   "keeps-up": ["well", "Keeps up"],
-  unknown: ["unknown", "Behind"],
   "catching-up": ["working", "Catching up"],
+  unknown: ["unknown", "Not known"],
+  uncommitted: ["look", "No commit"],
   stopped: ["look", "Nobody reads"],
   "falling-behind": ["look", "Falling further"],
   stalled: ["look", "Stands still"],
