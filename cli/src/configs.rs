@@ -5,15 +5,16 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use ottla_client::admin::configs::{Config, Origin, ResourceType};
-use ottla_client::{Admin, ConfigChange};
+use ottla_client::{Admin, ConfigChange, Effect};
 use ottla_config::catalogue;
 use serde_json::{Value, json};
 
 use crate::help::Examples;
 use crate::output::{Output, Table, cell};
-use crate::owners;
 use crate::print::print_line;
+use crate::topics::loss;
 use crate::values::Changes;
+use crate::{confirm, owners};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Show what is set on a topic", "ottla configs describe --topic orders"),
@@ -22,6 +23,10 @@ pub(crate) const EXAMPLES: Examples = &[
         "ottla configs describe --topic orders retention.ms --verbose",
     ),
     ("Keep records for a week", "ottla configs alter --topic orders --add-config retention.ms=7d"),
+    (
+        "See what a shorter retention deletes",
+        "ottla configs alter --topic orders --add-config retention.ms=1d --dry-run",
+    ),
     ("Go back to the brokers' default", "ottla configs alter --topic orders --delete-config retention.ms"),
     (
         "Change all brokers while they run",
@@ -42,6 +47,9 @@ pub(crate) enum Action {
         resource: Resource,
         #[command(flatten)]
         changes: Changes,
+        /// Do not ask on a terminal, even if a shorter retention deletes records.
+        #[arg(long, short)]
+        yes: bool,
     },
     /// List the resources of a type.
     List {
@@ -148,9 +156,9 @@ impl Resource {
 pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>, output: Output) -> Result<()> {
     match action.expect("an action is required") {
         Action::Describe(options) => describe(admin, &options, output).await?,
-        Action::Alter { resource, changes } => {
+        Action::Alter { resource, changes, yes } => {
             let (kind, name) = resource.named()?;
-            alter(state, admin, (kind, &name), &changes, output).await?;
+            alter(state, admin, (kind, &name), (&changes, yes), output).await?;
         }
         Action::List { entity_type } => {
             let names = admin.config_resources(entity_type.resource_type()?).await?;
@@ -160,22 +168,40 @@ pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>,
     Ok(())
 }
 
-/// Changes the settings of a resource, and reports it.
+/// Changes the settings of a resource, and reports it. Unless it `is_approved`, a person must confirm a loss of records.
 pub(crate) async fn alter(
     state: &Path,
     admin: &mut Admin,
     (kind, name): (ResourceType, &str),
-    changes: &Changes,
+    (changes, is_approved): (&Changes, bool),
     output: Output,
 ) -> Result<()> {
     let (values, subject) = (changes.by_key()?, subject(kind, name));
     let change = |value: &Option<String>| value.clone().map_or(ConfigChange::Delete, ConfigChange::Set);
     let operations = values.iter().map(|(key, value)| (key.clone(), change(value))).collect();
-    let altered = admin.alter_config((kind, name), &operations, changes.effect()).await;
-    altered.with_context(|| format!("cannot change {subject}"))?;
+    let failed = || format!("cannot change {subject}");
+    let is_dry_run = changes.effect() == Effect::ValidateOnly;
+    let asks = !is_dry_run && !is_approved && confirm::is_possible(output);
+    if is_dry_run || asks {
+        admin.alter_config((kind, name), &operations, Effect::ValidateOnly).await.with_context(failed)?;
+    }
+    let mut previews = Vec::new();
+    if is_dry_run {
+        previews = Box::pin(loss::of_settings(admin, (kind, name), &values)).await?;
+    } else {
+        if asks {
+            Box::pin(loss::confirm_settings(admin, (kind, name), &values, output)).await?;
+        }
+        admin.alter_config((kind, name), &operations, Effect::Apply).await.with_context(failed)?;
+    }
     let hidden = |key: &str, value: String| if is_sensitive(key) { HIDDEN.to_owned() } else { value };
     let values = values.into_iter().map(|(key, value)| (key.clone(), value.map(|value| hidden(&key, value)))).collect();
-    output.done(&changes.sentence(&subject, &values), &json!({"type": word(kind), "name": name, "changes": values}));
+    let mut details = json!({"type": word(kind), "name": name, "changes": values});
+    if is_dry_run {
+        details["consequences"] = loss::json(&previews);
+    }
+    output.done(&changes.sentence(&subject, &values), &details);
+    loss::print(&previews, output);
     if kind == ResourceType::Topic {
         owners::note_topic(state, admin, name, "reverts settings that differ from its spec.config").await;
     }

@@ -1,5 +1,6 @@
 //! `ottla topics`: lists, describes, creates, grows, deletes and restores topics, and shows and trims their logs.
 
+pub(crate) mod loss;
 pub(crate) mod trash;
 mod unused;
 
@@ -12,15 +13,16 @@ use clap::{Args, Subcommand};
 use ottla_backup::Cluster;
 use ottla_client::admin::configs::ResourceType;
 use ottla_client::admin::members::PartitionName;
+use ottla_client::admin::retention::Before;
 use ottla_client::{Admin, ConfigSource, Edge, ErrorCode, NewTopic, OffsetQuery, Partition, Topic};
 use ottla_vocabulary::{NodeId, Offset, Timestamp};
 use serde_json::json;
 
 use crate::help::Examples;
 use crate::output::{Output, Table, cell, count, nodes};
-use crate::print::{confirm, print_error};
+use crate::print::{self, print_error};
 use crate::values::{self, Changes, OneTopic};
-use crate::{configs, hints, owners};
+use crate::{configs, confirm, hints, owners};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Create a topic", "ottla topics create orders --partitions 3 --config retention.ms=1d"),
@@ -143,6 +145,12 @@ pub(crate) struct Alter {
     /// Settings to remove, separated by commas.
     #[arg(long, alias = "delete", short = 'd', value_name = "KEY", value_delimiter = ',')]
     delete_config: Vec<String>,
+    /// Validate the change and show which records it deletes, without applying it.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask on a terminal, even if a shorter retention deletes records.
+    #[arg(long, short)]
+    yes: bool,
 }
 
 /// Options of `ottla topics delete`.
@@ -175,6 +183,12 @@ pub(crate) struct DeleteRecords {
     /// Delete all records.
     #[arg(long, required_unless_present_any = ["before", "before_time"], conflicts_with_all = ["before", "before_time"])]
     all: bool,
+    /// Only show which records would be deleted.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask on a terminal.
+    #[arg(long, short)]
+    yes: bool,
 }
 
 /// Runs a subcommand.
@@ -297,13 +311,18 @@ async fn create(admin: &mut Admin, options: Create, output: Output) -> Result<()
 }
 
 async fn alter(state: &Path, admin: &mut Admin, options: Alter, output: Output) -> Result<()> {
-    let Alter { topic, partitions, config, delete_config } = options;
+    let Alter { topic, partitions, config, delete_config, dry_run, yes } = options;
     let name = topic.name();
     // Settings come first: they can be changed back if the partitions are refused.
     if !config.is_empty() || !delete_config.is_empty() {
-        configs::alter(state, admin, (ResourceType::Topic, name), &Changes::new(config, delete_config), output).await?;
+        let changes = Changes::new(config, delete_config).with_dry_run(dry_run);
+        configs::alter(state, admin, (ResourceType::Topic, name), (&changes, yes), output).await?;
     }
-    if let Some(partitions) = partitions {
+    if let (Some(partitions), true) = (partitions, dry_run) {
+        admin.check_partitions(name, partitions).await.with_context(|| format!("cannot grow topic {name}"))?;
+        let sentence = format!("topic {name} would have {partitions} partitions");
+        output.done(&sentence, &json!({"topic": name, "partitions": partitions}));
+    } else if let Some(partitions) = partitions {
         admin.create_partitions(name, partitions).await.with_context(|| format!("cannot grow topic {name}"))?;
         await_partitions(admin, name, partitions as usize).await;
         let sentence = format!("topic {name} has {partitions} partitions now");
@@ -317,7 +336,8 @@ async fn delete(state: &Path, admin: &mut Admin, options: Delete, output: Output
     let name = options.topic.name();
     // Other topics are deleted without a question, because scripts run on terminals too.
     let is_owned = owners::note_topic(state, admin, name, "recreates it empty if it is deleted").await;
-    if is_owned && !options.yes && confirm(&format!("Delete topic {name} with all its records?"))? == Some(false) {
+    if is_owned && !options.yes && print::confirm(&format!("Delete topic {name} with all its records?"))? == Some(false)
+    {
         bail!("topic {name} was not deleted");
     }
     let is_deleted = match admin.delete_topic(name).await {
@@ -367,11 +387,26 @@ async fn delete_records(admin: &mut Admin, options: DeleteRecords, output: Outpu
     const ALL: i64 = -1;
     let topic = options.topic.name();
     let partitions = select(admin, topic, options.partition.as_slice()).await?;
-    let before = match options.before_time {
-        Some(time) => admin.offsets_from(&partitions, time).await?,
-        None => partitions.into_iter().map(|name| (name, Offset(options.before.unwrap_or(ALL)))).collect(),
+    let starts = if options.dry_run || (!options.yes && confirm::is_possible(output)) {
+        let before = options.before_time.map(Before::Time).or(options.before.map(Offset).map(Before::Offset));
+        let numbers = Vec::from_iter(partitions.iter().map(|(_, number)| *number));
+        let preview = Box::pin(loss::of_deletion(admin, topic, &numbers, before.unwrap_or(Before::End))).await?;
+        if options.dry_run {
+            let previews = [preview];
+            let details = json!({"topic": topic, "consequences": loss::json(&previews)});
+            output.done(&format!("would delete records of topic {topic}"), &details);
+            loss::print(&previews, output);
+            return Ok(());
+        }
+        preview.confirm(admin, output).await?;
+        // Records that have arrived since the preview stay.
+        preview.kept()
+    } else if let Some(time) = options.before_time {
+        admin.offsets_from(&partitions, time).await?
+    } else {
+        partitions.into_iter().map(|name| (name, Offset(options.before.unwrap_or(ALL)))).collect()
     };
-    let starts = admin.delete_records(&before).await.with_context(|| format!("cannot delete records of {topic}"))?;
+    let starts = admin.delete_records(&starts).await.with_context(|| format!("cannot delete records of {topic}"))?;
     let rows = starts.iter().map(|((topic, partition), start)| json!([topic, partition, start.0]));
     output.table(&Table::new("topic partition log-start-offset", rows), "the topic has no partitions");
     Ok(())

@@ -1,13 +1,9 @@
 //! Units in the values of settings: `retention.ms=7d`, `segment.bytes=256MiB`. Brokers take only plain numbers.
 
-use ottla_advice::access::read_limit;
-
 /// Returns a setting's value as a number if it has a unit that fits the key. Brokers judge all other values.
 pub(crate) fn plain(key: &str, value: &str) -> String {
-    let text = value.trim();
-    // A plain number stays as it is, because a float would round a large one.
-    let bytes = read_limit(text).filter(|_| key.ends_with(".bytes") && text.parse::<f64>().is_err());
-    bytes.map_or_else(|| ottla_text::duration::in_setting(key, value), |bytes| format!("{bytes:.0}"))
+    let bytes = ottla_text::size::parse(value).filter(|_| key.ends_with(".bytes"));
+    bytes.map_or_else(|| ottla_text::duration::in_setting(key, value), |bytes| bytes.to_string())
 }
 
 #[cfg(test)]

@@ -37,7 +37,7 @@ pub(crate) struct Changes {
     /// Settings to remove, separated by commas.
     #[arg(long, value_name = "KEY", value_delimiter = ',')]
     delete_config: Vec<String>,
-    /// Validate the change without applying it.
+    /// Validate the change and show its effect, without applying it.
     #[arg(long)]
     dry_run: bool,
 }
@@ -46,6 +46,11 @@ impl Changes {
     /// Returns changes that are applied.
     pub(crate) fn new(add_config: Vec<String>, delete_config: Vec<String>) -> Changes {
         Changes { add_config, delete_config, dry_run: false }
+    }
+
+    /// Returns the same changes, which are only validated if `dry_run` is true.
+    pub(crate) fn with_dry_run(self, dry_run: bool) -> Changes {
+        Changes { dry_run, ..self }
     }
 
     /// Returns the new value of each key, or `None` for a key that is removed.
@@ -120,8 +125,17 @@ pub(crate) fn duration(text: &str) -> Result<Duration> {
 
 /// Reads a rate of at least one byte per second, such as `50MiB`.
 pub(crate) fn bytes_per_second(text: &str) -> Result<u64> {
-    let rate = ottla_advice::access::read_limit(text).filter(|rate| 1.0 <= *rate);
+    let rate = plain(text).or_else(|| Some(ottla_text::size::parse_rate(text)? as f64)).filter(|rate| 1.0 <= *rate);
     Ok(rate.context("expected at least 1 byte per second, such as 50000000 or 50MiB")? as u64)
+}
+
+/// Reads the limit of a quota: Kafka's plain number, or one with the unit of its key.
+pub(crate) fn quota(key: &str, text: &str) -> Option<f64> {
+    plain(text).or_else(|| ottla_advice::access::read_quota(key, text))
+}
+
+fn plain(text: &str) -> Option<f64> {
+    text.trim().parse().ok().filter(|number: &f64| number.is_finite())
 }
 
 /// Returns the parser of a codec's name.

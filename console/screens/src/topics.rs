@@ -1,11 +1,12 @@
 //! The screen Topics: the list, the page of one topic, and the actions on topics.
 //!
-//! Reading order: `list` and `ages`; `page` and `logs`; then the actions, which share `draft`.
+//! Reading order: `list` and `ages`; `page` and `logs`; then the actions, which share `fields` and `draft`.
 
 mod ages;
 mod create;
 mod delete;
 pub(crate) mod draft;
+mod fields;
 mod grow;
 mod list;
 mod logs;

@@ -96,6 +96,7 @@ async fn purge(call: &Call) -> Result<Reply, Problem> {
         .consequence(Severity::ActNow, "Erases its messages and its groups' offsets. It can no longer be restored.")
         .consequence(Severity::Note, "A live topic of the same name is not touched.")
         .command(&command)
+        .stands_on(id)
         .confirmed_by(name);
     if let Some(warning) = silence(&trash) {
         preview = preview.consequence(Severity::Look, warning);

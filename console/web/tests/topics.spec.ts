@@ -36,7 +36,7 @@ test("a topic from a manifest is not written, and its YAML is offered @timed", a
       await expect.poll(copied).toContain(line);
   });
   journey.allow(/status of 403/);
-  const inputs = { settings: { values: { "retention.ms": "1" } }, partitions: { partitions: "3" }, delete: {} };
+  const inputs = { settings: { values: { "retention.ms": "1 ms" } }, partitions: { partitions: "3" }, delete: {} };
   for (const [action, input] of Object.entries(inputs)) {
     const body = JSON.stringify({ step: "apply", input: { topic: "declared", ...input }, confirmation: "declared" });
     const headers = { "Content-Type": "application/json", "X-Ottla-Console": "1" };
@@ -63,7 +63,7 @@ test("a topic is deleted only after its readers are named and its name is typed"
   const confirm = journey.dialog.getByRole("button", { name: "Delete topic" });
   await journey.step("see what would be lost", async () => {
     await journey.press(page.getByRole("button", { name: "Delete topic" }));
-    const texts = ["Deletes 30 messages", "group doomed-reader has offsets", "A producer wrote", "cannot be put back"];
+    const texts = ["holds: 30 messages", "group doomed-reader has offsets", "A producer wrote", "cannot be put back"];
     for (const text of [...texts, "ottla topics delete doomed"]) await expect(journey.dialog).toContainText(text);
   });
   await journey.step("export first", async () => {
@@ -101,23 +101,28 @@ test("a topic is found in the moment after its creation", async ({ cluster, serv
 });
 
 test("a shorter retention says what it deletes, and is put back", async ({ cluster, journey, page }) => {
-  await cluster.createTopic("aging", 1, { "retention.ms": 604_800_000 });
-  await cluster.produce("aging", orders(40), ["--timestamp", "5h"]);
+  // The old messages get a segment of their own, and five more share one with the new messages.
+  await cluster.createTopic("aging", 1, { "retention.ms": 604_800_000, "segment.ms": 36_000_000 });
+  await cluster.produce("aging", orders(40), ["--timestamp", "20h"]);
+  await cluster.produce("aging", orders(5), ["--timestamp", "5h"]);
   await cluster.produce("aging", orders(10));
   await cluster.commit("aging-reader", "aging", 25);
   const retention = () => cluster.ottla(["configs", "describe", "--topic", "aging"]);
   journey.limitClicks(4);
   await journey.open("topics/aging");
   await expect(page.getByRole("table", { name: "Readers" })).toContainText("aging-reader");
-  await journey.step("the brokers check the value while it is typed", async () => {
+  journey.allow(/status of 400/);
+  await journey.step("the value is checked while it is typed", async () => {
     await page.getByRole("button", { name: "Change a setting" }).click();
-    await page.getByLabel("New value").fill("soon");
-    await expect(journey.dialog.getByRole("status")).toContainText("soon");
+    for (const typed of ["7", "1 month"]) {
+      await page.getByLabel("New value").fill(typed);
+      await expect(journey.dialog).toContainText(`must be a duration with its unit; got "${typed}"`);
+    }
     await expect(page.getByRole("button", { name: "Change setting" })).toBeDisabled();
   });
   await journey.step("shorten", async () => {
     await page.getByLabel("New value").fill("2 hours");
-    await expect(journey.dialog).toContainText(/Deletes 40 messages.*: all before \d{4}-/);
+    await expect(journey.dialog).toContainText(/Deletes 40 messages.*next check.*Later, at least 5 messages/);
     await expect(journey.dialog).toContainText("aging-reader has not read all of them");
     await page.getByLabel("Type aging to confirm").fill("aging");
     await page.getByRole("button", { name: "Change setting" }).click();
@@ -141,7 +146,7 @@ test("a topic is created, grown and trimmed", async ({ cluster, journey, page })
     await journey.type(page.getByLabel("Replication factor"), "9");
     await expect(journey.dialog.getByRole("status")).toContainText(/replication factor/i);
     await journey.type(page.getByLabel("Replication factor"), "1");
-    await journey.type(page.getByLabel("Retention"), "12h");
+    await page.getByLabel("Retention").fill("0.5 days");
     await expect(journey.dialog).toContainText("create fresh --replication-factor 1 --config retention.ms=43200000");
     await journey.press(page.getByRole("button", { name: "Create topic" }));
     await expect(journey.sentence).toHaveText("This topic is empty.");
@@ -236,9 +241,10 @@ test("hostile names and values stay text", async ({ cluster, journey, page }) =>
   });
   await journey.step("a value that the broker repeats", async () => {
     await journey.press(page.getByRole("button", { name: "Change a setting" }));
+    await journey.dialog.getByRole("combobox").selectOption("min.insync.replicas");
     await journey.type(page.getByLabel("New value"), markup);
     await expect(journey.dialog.getByRole("status")).toContainText(markup);
-    await expect(journey.dialog).toContainText(`'retention.ms=${markup}'`);
+    await expect(journey.dialog).toContainText(`'min.insync.replicas=${markup}'`);
     await expect(page.locator("img, main script")).toHaveCount(0);
   });
   journey.allow(/status of 404/);

@@ -20,6 +20,7 @@ mod migration;
 pub mod partitions;
 pub mod quotas;
 pub mod reset;
+pub mod retention;
 mod routing;
 mod share;
 pub mod transactions;

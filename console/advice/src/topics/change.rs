@@ -1,6 +1,4 @@
 //! The consequences of changing a topic: which messages go, and who still uses them.
-//!
-//! Sizes are estimates, because brokers report the size of a log and not of a range of its offsets.
 
 use std::collections::BTreeMap;
 
@@ -25,30 +23,27 @@ pub struct Retention {
     pub bytes: Option<u64>,
     /// True if only the latest message of each key stays.
     pub is_compacted: bool,
-}
-
-/// The log of a partition, and the part of it that a change deletes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Cut {
-    /// The log start offset.
-    pub start: i64,
-    /// The first offset that stays.
-    pub kept: i64,
-    /// The log end offset.
-    pub end: i64,
-    /// The size of the whole log.
-    pub bytes: Option<u64>,
+    /// True if old messages move to tiered storage.
+    pub is_tiered: bool,
 }
 
 /// The messages that a change deletes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Loss {
-    /// The partitions that could be measured.
-    pub cuts: Vec<Cut>,
-    /// The number of partitions that could not.
+    /// The number that go at once.
+    pub now: u64,
+    /// Their approximate size.
+    pub bytes: Option<u64>,
+    /// The most that follow within five minutes.
+    pub soon: u64,
+    /// The number of further messages that are older than the limit, but share a segment with newer ones.
+    pub overdue: u64,
+    /// True if the brokers cannot tell which segments go, so that `now` is an upper bound.
+    pub is_bound: bool,
+    /// The number of partitions whose messages may all go within five minutes.
+    pub emptied: usize,
+    /// The number of partitions that could not be measured.
     pub unmeasured: usize,
-    /// The time before which all messages go, if the change is by time.
-    pub before: Option<Timestamp>,
     /// The groups that have not read all of those messages.
     pub unread_by: Vec<String>,
 }
@@ -63,49 +58,36 @@ impl Retention {
             time: limit("retention.ms").map(Duration::from_millis),
             bytes: limit("retention.bytes"),
             is_compacted: has_policy("compact"),
+            is_tiered: settings.get("remote.storage.enable").is_some_and(|flag| flag.eq_ignore_ascii_case("true")),
         }
     }
 
-    /// Returns only those of these rules that delete more than the earlier ones.
-    pub fn stricter_than(self, earlier: Retention) -> Retention {
-        Retention {
-            time: self.time.filter(|time| earlier.time.is_none_or(|earlier| *time < earlier)),
-            bytes: self.bytes.filter(|bytes| earlier.bytes.is_none_or(|earlier| *bytes < earlier)),
-            is_compacted: self.is_compacted && !earlier.is_compacted,
-        }
+    /// Returns true if one of these limits is lower than the earlier one.
+    pub fn is_shorter_than(self, earlier: Retention) -> bool {
+        self.time.is_some_and(|time| earlier.time.is_none_or(|earlier| time < earlier))
+            || self.bytes.is_some_and(|bytes| earlier.bytes.is_none_or(|earlier| bytes < earlier))
     }
 }
 
-impl Cut {
-    /// Extends the cut so that about `bytes_max` stay.
-    pub fn within(self, bytes_max: u64) -> Cut {
-        let Some(size) = self.bytes.filter(|size| bytes_max < *size) else { return self };
-        let staying = i128::from(self.end - self.start) * i128::from(bytes_max) / i128::from(size);
-        Cut { kept: self.kept.max(self.end - staying as i64), ..self }
-    }
-
-    /// Returns the number of offsets that go.
-    pub fn messages(&self) -> u64 {
-        (self.kept.min(self.end) - self.start).max(0) as u64
-    }
-
-    fn lost_bytes(&self) -> Option<f64> {
-        Some(self.bytes? as f64 * self.messages() as f64 / (self.end - self.start).max(1) as f64)
-    }
+/// Returns true if these consequences may include a loss, so that a person must confirm them.
+pub fn needs_consent(all: &[Consequence]) -> bool {
+    all.iter().any(|(severity, _)| matches!(severity, Severity::ActNow | Severity::Unknown))
 }
 
-/// Returns the consequences of deleting some of a topic's messages.
-pub fn of_loss(loss: &Loss) -> Vec<Consequence> {
-    let messages: u64 = loss.cuts.iter().map(Cut::messages).sum();
+/// Returns the consequences of deleting some of a topic's messages. `which` ends the first sentence. A topic that
+/// `is_compacted` has fewer messages than offsets.
+pub fn of_loss(loss: &Loss, is_compacted: bool, which: &str) -> Vec<Consequence> {
     let mut all = Vec::new();
-    if 0 < messages {
-        let size = loss.cuts.iter().map(Cut::lost_bytes).sum::<Option<f64>>();
-        let size = size.map(|size| format!(", about {}", bytes(size))).unwrap_or_default();
-        let before = loss.before.map(|time| format!(": all before {}", words::date_and_time(time)));
-        let text = format!("Deletes {}{size}{}.", message_count(messages), before.unwrap_or_default());
-        all.push((Severity::ActNow, text));
+    if 0 < loss.now {
+        let bound = if loss.is_bound || is_compacted { "at most " } else { "" };
+        let size = loss.bytes.map(|size| format!(", about {}", bytes(size as f64))).unwrap_or_default();
+        all.push((Severity::ActNow, format!("Deletes {bound}{}{size}{which}.", message_count(loss.now))));
     } else if loss.unmeasured == 0 {
-        all.push((Severity::Note, "Deletes no message that the topic holds now.".to_owned()));
+        all.push((Severity::Note, "Deletes no message now.".to_owned()));
+    }
+    if 0 < loss.soon {
+        let text = format!("At the present pace, up to {} will follow within 5 minutes.", message_count(loss.soon));
+        all.push((Severity::ActNow, text));
     }
     if 0 < loss.unmeasured {
         let partitions = count(loss.unmeasured, "partition");
@@ -118,17 +100,20 @@ pub fn of_loss(loss: &Loss) -> Vec<Consequence> {
     all
 }
 
-/// Returns the consequences of rules that are stricter than before. `loss` is measured for their limits.
-pub fn of_retention(stricter: Retention, loss: &Loss) -> Vec<Consequence> {
-    let mut all = Vec::new();
-    if stricter.time.is_some() || stricter.bytes.is_some() {
-        all.extend(of_loss(loss));
-        let text = "Brokers delete whole segments, so some messages stay for longer than the limit.";
-        all.push((Severity::Note, text.to_owned()));
-    }
-    if stricter.is_compacted {
+/// Returns the consequences of a change of settings. `after` is `None` if the topic would inherit a value that cannot be
+/// read. `loss` is measured for the new limits, if they are shorter.
+pub fn of_retention(before: Retention, after: Option<Retention>, loss: Option<&Loss>) -> Vec<Consequence> {
+    let Some(after) = after else {
+        let text = "The brokers' own retention cannot be read. If it is shorter, messages are deleted.";
+        return vec![(Severity::Unknown, text.to_owned())];
+    };
+    let mut all = loss.map_or_else(Vec::new, |loss| of_limits(loss, before.is_compacted, after.bytes));
+    if after.is_compacted && !before.is_compacted {
         let text = "Compaction deletes all but the latest message of each key, and messages without a key are refused.";
         all.push((Severity::ActNow, text.to_owned()));
+    }
+    if before.is_tiered && !after.is_tiered {
+        all.push((Severity::ActNow, "Deletes all messages that are only in tiered storage.".to_owned()));
     }
     if !all.is_empty() {
         all.push((Severity::Look, "The setting can be put back, but deleted messages cannot.".to_owned()));
@@ -136,22 +121,17 @@ pub fn of_retention(stricter: Retention, loss: &Loss) -> Vec<Consequence> {
     all
 }
 
-/// Returns the consequences of deleting a whole topic.
-pub fn of_deletion(usage: &Usage, now: Timestamp) -> Vec<Consequence> {
+/// Returns the consequences of deleting a whole topic. `oldest` is the time of its oldest message, as text.
+pub fn of_deletion(usage: &Usage, oldest: Option<String>, now: Timestamp) -> Vec<Consequence> {
     let size = usage.bytes.map(|size| format!(", {}", bytes(size as f64))).unwrap_or_default();
-    let oldest = usage.oldest.map(|time| format!(" The oldest is from {}.", words::date_and_time(time)));
-    let content = match usage.messages {
-        Some(0) => (Severity::Note, "The topic is empty.".to_owned()),
-        Some(messages) => {
-            let messages = message_count(messages);
-            let bound = if usage.is_compacted { "at most " } else { "" };
-            (Severity::ActNow, format!("Deletes {bound}{messages}{size}.{}", oldest.unwrap_or_default()))
-        }
+    let oldest = oldest.map(|time| format!(" The oldest is from {time}.")).unwrap_or_default();
+    let bound = if usage.is_compacted { "at most " } else { "" };
+    let content = match usage.messages.map(|number| (number, message_count(number))) {
+        Some((0, _)) => (Severity::Note, "The topic is empty.".to_owned()),
+        Some((_, messages)) => (Severity::ActNow, format!("Deletes all it holds: {bound}{messages}{size}.{oldest}")),
         None => (Severity::ActNow, "Deletes all messages. They could not be counted.".to_owned()),
     };
-    let mut all = vec![content];
-    all.extend(of_users(usage, now));
-    all
+    [vec![content], of_users(usage, now)].concat()
 }
 
 /// Returns who reads a topic, and when it was last written to.
@@ -192,6 +172,25 @@ pub fn of_growth(usage: &Usage) -> Vec<Consequence> {
     if !active.is_empty() {
         let text = "A consumer with auto.offset.reset=latest misses what a new partition receives before then.";
         all.push((Severity::Note, format!("The members of {} will rebalance. {text}", list(&active))));
+    }
+    all
+}
+
+fn of_limits(loss: &Loss, is_compacted: bool, bytes_max: Option<u64>) -> Vec<Consequence> {
+    let mut all = of_loss(loss, is_compacted, ", at the brokers' next check");
+    if 0 < loss.overdue {
+        let (bound, messages) = (if is_compacted { "up to" } else { "at least" }, message_count(loss.overdue));
+        let text = format!("Later, {bound} {messages} will go that are already beyond the limit.");
+        all.push((Severity::ActNow, text + " Brokers delete only whole segments."));
+    }
+    if 0 < loss.emptied {
+        let partitions = count(loss.emptied, "partition");
+        all.push((Severity::ActNow, format!("In {partitions}, all may go, including those that arrive meanwhile.")));
+    }
+    if loss.is_bound && 0 < loss.now {
+        let text = "The brokers did not tell which segments go, as with Apache Kafka or tiered storage. Fewer may go, or none.";
+        let size = bytes_max.map(|size| format!(" The limit on size leaves each partition {}.", bytes(size as f64)));
+        all.push((Severity::Unknown, format!("{text}{}", size.unwrap_or_default())));
     }
     all
 }

@@ -78,9 +78,11 @@ fn only_stricter_rules_delete() {
 
 #[test]
 fn a_shorter_retention_says_what_goes_now_and_what_goes_later() {
-    let say = |loss| lines(&of_retention(Retention::default(), Some(retention("delete", "3600000", "1024")), Some(&loss)));
+    let say =
+        |loss| lines(&of_retention(Retention::default(), Some(retention("delete", "3600000", "1024")), Some(&loss)));
     let unread_by = vec!["audit".to_owned()];
-    let loss = Loss { now: 250, bytes: Some(1 << 30), soon: 20, overdue: 7, unmeasured: 1, unread_by, ..Loss::default() };
+    let loss =
+        Loss { now: 250, bytes: Some(1 << 30), soon: 20, overdue: 7, unmeasured: 1, unread_by, ..Loss::default() };
     insta::assert_snapshot!(say(loss), @r"
     ■ act now: Deletes 250 messages, about 1 GiB, at the brokers' next check.
     ■ act now: At the present pace, up to 20 messages will follow within 5 minutes.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use ts_rs::TS;
 
 use super::draft::{Draft, argument, manifest_value, topic_command};
-use super::settings::KEYS_MAX;
+use super::fields::{self, count};
 
 const SAMPLE_TOPIC: &str = "sample-orders";
 const SAMPLE_MESSAGES: usize = 20;
@@ -32,15 +32,13 @@ pub(super) struct CreateInput {
 pub(super) async fn create(call: &Call) -> Result<Reply, Problem> {
     let action: Action<CreateInput> = call.json()?;
     let input = &action.input;
-    if KEYS_MAX < input.values.len() {
-        let rule = format!("must have at most {KEYS_MAX} keys");
-        return Err(Problem::invalid("values", &rule, &input.values.len().to_string(), "Set the others later."));
-    }
+    fields::check_keys(input.values.len())?;
+    let config = input.values.iter().map(|(key, text)| Ok((key.clone(), fields::setting(key, text)?)));
     let topic = NewTopic {
         name: input.name.trim().to_owned(),
         partitions: count("partitions", &input.partitions)?,
         replication_factor: count("replicationFactor", &input.replication_factor)?,
-        config: input.values.clone(),
+        config: config.collect::<Result<_, Problem>>()?,
     };
     let draft = Box::pin(draft(call, &topic, input.as_resource)).await?;
     // The details tell the form whether to offer a KafkaTopic.
@@ -72,15 +70,6 @@ pub(super) async fn sample(call: &Call) -> Result<Reply, Problem> {
     sent.await.tried(format!("fill the new topic {SAMPLE_TOPIC}"))?;
     call.cluster.refresh().await;
     Ok(draft.preview.done(format!("Topic {SAMPLE_TOPIC} is created."), SAMPLE_TOPIC))
-}
-
-/// Reads a field that is empty or a positive number.
-pub(super) fn count<T: TryFrom<u32>>(field: &str, text: &str) -> Result<Option<T>, Problem> {
-    if text.trim().is_empty() {
-        return Ok(None);
-    }
-    let number = text.trim().parse::<u32>().ok().filter(|number| 0 < *number).and_then(|one| T::try_from(one).ok());
-    number.map(Some).ok_or_else(|| Problem::invalid(field, "must be a positive whole number", text, "Correct it."))
 }
 
 async fn draft(call: &Call, topic: &NewTopic, as_resource: bool) -> Result<Draft, Problem> {

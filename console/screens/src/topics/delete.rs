@@ -1,13 +1,15 @@
 //! Deletes a topic, or its oldest messages. Both show what goes and who uses it, and ask for the topic's name.
 
 use ottla_advice::Severity;
-use ottla_advice::topics::change::{Cut, of_deletion, of_loss, of_users};
+use ottla_advice::topics::change::{of_deletion, of_loss, of_users};
 use ottla_client::Admin;
+use ottla_client::admin::retention::{Before, Cut, Cuts};
 use ottla_client::consumer::Offsets;
 use ottla_console_cluster::image::Topic;
 use ottla_console_cluster::journal::{Change, Difference, Subject};
 use ottla_console_cluster::kubernetes::Resource;
-use ottla_console_cluster::{Action, Basis, Call, Operation, Operations, Preview, Problem, Reply, Tried, now};
+use ottla_console_cluster::{Action, Call, Operation, Operations, Preview, Problem, Reply, Tried, now};
+use ottla_text::number::ungrouped;
 use ottla_vocabulary::{Offset, Timestamp, TopicId};
 use serde::Deserialize;
 use ts_rs::TS;
@@ -46,8 +48,7 @@ enum RecordRange {
 /// A range that has been checked against a topic.
 struct Selection {
     numbers: Vec<i32>,
-    time: Option<Timestamp>,
-    offset: Option<i64>,
+    before: Before,
     /// The options of the equivalent command.
     options: Vec<String>,
 }
@@ -57,10 +58,11 @@ pub(super) async fn topic(call: &Call) -> Result<Reply, Problem> {
     let name = action.input.topic.as_str();
     // DeleteTopics has no dry run, and a KafkaTopic is deleted with the console's rights.
     let (topic, allowed) = (view.topic(name)?, call.visitor.topic_operations(name).await?);
-    let mut draft = begin(call, format!("Delete topic {name}"), topic, allowed);
+    let mut draft = begin(call, format!("Delete topic {name}"), topic, allowed).await?;
     draft.preview.command = Some(topic_command("delete", name, Vec::new()));
     let usage = logs::usage(call, &view, topic, PREVIEW_WAIT).await;
-    draft.explain(of_deletion(&usage, now()));
+    draft.measure(of_deletion(&usage, usage.oldest.map(|time| call.zone.show(time)), now()));
+    draft.preview = draft.preview.stands_on(Vec::from_iter(usage.readers.iter().map(|one| &one.group)));
     draft.explain(logs::hidden_readers(&view, topic));
     draft.explain([(Severity::Look, ONLY_FROM_TRASH.to_owned())]);
     // Otherwise the KafkaTopic would be deleted, and its topic would stay.
@@ -95,23 +97,20 @@ pub(super) async fn records(call: &Call) -> Result<Reply, Problem> {
     let (action, view): (Action<DeleteRecordsInput>, _) = (call.json()?, call.view().await?);
     let name = action.input.topic.as_str();
     let topic = view.topic(name)?;
-    let moment = action.moment();
-    let Selection { numbers, time, offset, options } = select(call, topic, &action.input.range, moment)?;
-    let mut draft = begin(call, format!("Delete messages of {name}"), topic, view.operations(topic));
+    let Selection { numbers, before, options } = select(call, topic, &action.input.range, action.moment())?;
+    let mut draft = begin(call, format!("Delete messages of {name}"), topic, view.operations(topic)).await?;
     draft.preview.command = Some(topic_command("delete-records", name, options));
-    let mut cuts = logs::cuts(call, (&view, topic), &numbers, (time, PREVIEW_WAIT)).await;
-    if time.is_none() {
-        cuts.values_mut().for_each(|cut| cut.kept = offset.unwrap_or(cut.end));
-    }
-    draft.preview.basis = Some(hold(&mut cuts, topic, action.basis.as_ref(), moment));
-    let loss = logs::loss(&view, topic, &cuts, numbers.len(), time);
+    let mut admin = call.visitor.admin().await?;
+    let (mut cuts, basis) = logs::cuts(&action, admin.deletion_cuts(name, &numbers, before), are_within).await;
+    draft.preview.basis = Some(basis);
+    let loss = logs::loss(&view, topic, &cuts, numbers.len());
     if let Some(Cut { kept, end, .. }) = cuts.values().find(|cut| cut.end < cut.kept) {
         let rule = format!("must be at most the partition's end, {end}");
         return Err(Problem::invalid("offset", &rule, &kept.to_string(), "Enter a lower offset."));
     }
-    cuts.retain(|_, cut| 0 < cut.messages());
+    cuts.retain(|_, cut| 0 < cut.offsets());
     // A visitor who may not read the policy learns of it from the brokers' refusal.
-    let policy = call.visitor.admin().await?.topic_values(&[name], "cleanup.policy").await.unwrap_or_default();
+    let policy = admin.topic_values(&[name], "cleanup.policy").await.unwrap_or_default();
     if policy.get(name).is_some_and(|policy| policy == "compact") {
         let reason = "Brokers delete no messages of a topic that is only compacted.";
         draft = draft.invalid(reason, "Send a tombstone for each key, or add delete to its cleanup.policy.");
@@ -120,8 +119,10 @@ pub(super) async fn records(call: &Call) -> Result<Reply, Problem> {
     } else if cuts.is_empty() {
         draft = draft.invalid("There is no message in this range.", "Choose another range.");
     } else {
-        draft.explain(of_loss(&loss));
-        draft.explain(of_users(&logs::usage(call, &view, topic, PREVIEW_WAIT).await, now()));
+        let usage = logs::usage(call, &view, topic, PREVIEW_WAIT).await;
+        let time = before.time().map(|time| format!(", all older than {}", call.zone.show(time))).unwrap_or_default();
+        draft.explain(of_loss(&loss, usage.is_compacted, &time));
+        draft.measure(of_users(&usage, now()));
         draft.explain(logs::hidden_readers(&view, topic));
         draft.explain([(Severity::Look, IRREVERSIBLE.to_owned())]);
     }
@@ -129,7 +130,7 @@ pub(super) async fn records(call: &Call) -> Result<Reply, Problem> {
         return Ok(draft.preview.reply(()));
     }
     let before: Offsets = cuts.iter().map(|(number, cut)| ((name.to_owned(), *number), Offset(cut.kept))).collect();
-    let deleted = call.visitor.admin().await?.delete_records(&before).await;
+    let deleted = admin.delete_records(&before).await;
     let starts = cuts
         .iter()
         .map(|(number, cut)| Difference::new(format!("start of partition {number}"), Some(cut.start), Some(cut.kept)));
@@ -145,29 +146,22 @@ pub(super) async fn records(call: &Call) -> Result<Reply, Problem> {
     Ok(draft.preview.done(format!("The messages of {name} are deleted."), ()))
 }
 
-/// Limits cuts to those of an earlier preview, and returns their basis. It names the topic by its id, so that nothing
-/// is deleted from a topic that has taken the name since.
-fn hold(cuts: &mut logs::Cuts, topic: &Topic, earlier: Option<&Basis>, moment: Timestamp) -> Basis {
-    let key = |number: i32| (topic.id.to_string(), number);
-    if let Some(previewed) = earlier.map(Basis::offsets) {
-        for (number, cut) in &mut *cuts {
-            cut.kept = previewed.get(&key(*number)).map_or(cut.start, |kept| kept.0.min(cut.kept).max(cut.start));
-        }
-    }
-    Basis::new(moment, cuts.iter().map(|(number, cut)| (key(*number), Offset(cut.kept))))
+/// Returns true if the cuts of an earlier preview delete nothing that the form's range does not name now.
+fn are_within(earlier: &Cuts, present: &Cuts) -> bool {
+    earlier.len() == present.len() && earlier.values().zip(present.values()).all(|(was, is)| was.kept <= is.kept)
 }
 
-fn begin(call: &Call, title: String, topic: &Topic, allowed: Operations) -> Draft {
-    let resource = format!("topic {}", topic.name);
+async fn begin(call: &Call, title: String, topic: &Topic, allowed: Operations) -> Result<Draft, Problem> {
+    let preview = Preview::new(call, title).requires(allowed, Operation::Delete, &format!("topic {}", topic.name));
     let mut preview =
-        Preview::new(call, title).requires(allowed, Operation::Delete, &resource).confirmed_by(&topic.name);
+        logs::stand_on(preview.confirmed_by(&topic.name), &mut call.visitor.admin().await?, topic).await?;
     if !ottla_search::Masks::of_topic(&call.cluster.settings().masks, &topic.name, &[]).is_empty() {
         preview = preview.consequence(ottla_console_cluster::Severity::Look, "An export lacks the masked fields.");
     }
-    match topic.is_internal {
+    Ok(match topic.is_internal {
         true => Draft::new(preview).invalid("Kafka keeps its own state in this topic.", "Leave the topic as it is."),
         false => Draft::new(preview),
-    }
+    })
 }
 
 /// Deletes by id, so that a topic that has taken the name since the last image stays. Brokers before 2.8 have no ids.
@@ -181,25 +175,25 @@ async fn delete(admin: &mut Admin, topic: &Topic) -> Result<(), Problem> {
 }
 
 fn select(call: &Call, topic: &Topic, range: &RecordRange, now: Timestamp) -> Result<Selection, Problem> {
-    let all = Selection { numbers: logs::numbers(topic), time: None, offset: None, options: vec!["--all".to_owned()] };
+    let all = Selection { numbers: logs::numbers(topic), before: Before::End, options: vec!["--all".to_owned()] };
     match range {
         RecordRange::All => Ok(all),
         RecordRange::BeforeTime { time } => {
             let time = call.zone.parse("time", time, now)?.from;
             let text = jiff::Timestamp::from_millisecond(time.0).unwrap_or(jiff::Timestamp::MAX).to_string();
             let options = vec!["--before-time".to_owned(), text];
-            Ok(Selection { time: Some(time), options, ..all })
+            Ok(Selection { before: Before::Time(time), options, ..all })
         }
         RecordRange::BeforeOffset { partition, offset } => {
             let rule = format!("must be a number from 0 to {}", all.numbers.len().saturating_sub(1));
-            let number = partition.trim().parse::<i32>().ok().filter(|number| all.numbers.contains(number));
+            let number = ungrouped(partition.trim()).parse::<i32>().ok().filter(|number| all.numbers.contains(number));
             let number = number.ok_or_else(|| Problem::invalid("partition", &rule, partition, "Correct it."))?;
-            let first = offset.trim().parse::<i64>().ok().filter(|offset| 0 <= *offset);
+            let first = ungrouped(offset.trim()).parse::<i64>().ok().filter(|offset| 0 <= *offset);
             let first = first.ok_or_else(|| {
                 Problem::invalid("offset", "must be a whole number", offset, "Enter the first offset that stays.")
             })?;
             let options = vec!["--partition".to_owned(), number.to_string(), "--before".to_owned(), first.to_string()];
-            Ok(Selection { numbers: vec![number], time: None, offset: Some(first), options })
+            Ok(Selection { numbers: vec![number], before: Before::Offset(Offset(first)), options })
         }
     }
 }

@@ -33,6 +33,13 @@ impl Draft {
         self.preview.consequences.sort_by_key(|one| one.severity);
     }
 
+    /// Adds consequences whose figures move all the time.
+    pub(crate) fn measure(&mut self, consequences: impl IntoIterator<Item = Consequence>) {
+        let add = |preview: Preview, (severity, text): Consequence| preview.measurement(severity.into(), text);
+        self.preview = consequences.into_iter().fold(std::mem::take(&mut self.preview), add);
+        self.explain([]);
+    }
+
     /// Refuses input that can never work.
     pub(crate) fn invalid(self, reason: impl Into<String>, remedy: impl Into<String>) -> Draft {
         Draft { preview: self.preview.refused(reason, remedy), is_valid: false, ..self }

@@ -8,8 +8,8 @@ use serde::Deserialize;
 use serde_json::json;
 use ts_rs::TS;
 
-use super::create::count;
 use super::draft::{Draft, topic_command};
+use super::fields::count;
 use super::logs::{self, PAGE_WAIT};
 
 const IRREVERSIBLE: &str = "A topic cannot lose partitions, so this cannot be put back.";
@@ -31,7 +31,7 @@ pub(super) async fn grow(call: &Call) -> Result<Reply, Problem> {
     let preview = Preview::new(call, format!("Add partitions to {name}"))
         .command(topic_command("alter", name, vec!["--partitions".to_owned(), wanted.to_string()]))
         .requires(allowed, Operation::Alter, &format!("topic {name}"));
-    let mut draft = Draft::new(preview);
+    let mut draft = Draft::new(logs::stand_on(preview.stands_on(present), &mut admin, topic).await?);
     if topic.is_internal {
         let reason = "Kafka finds its own records in this topic by the number of partitions.";
         draft = draft.invalid(reason, "Leave the topic as it is.");

@@ -21,7 +21,7 @@ pub(super) struct TopicList {
     unfiltered: usize,
     /// The number of internal topics.
     internal: usize,
-    /// The advertised addresses of some brokers.
+    /// The addresses for clients.
     bootstrap: String,
     /// The reason why no topic can be created here.
     create_refusal: Option<Refusal>,
@@ -74,7 +74,7 @@ pub(super) async fn list(call: &Call) -> Result<Reply, Problem> {
         page: page.map(|listed| row(&view, listed, ages.get(&listed.0.id).copied())),
         unfiltered,
         internal: view.topics().filter(|topic| is_internal(topic)).count(),
-        bootstrap: addresses.take(3).collect::<Vec<_>>().join(","),
+        bootstrap: call.cluster.client_listeners().unwrap_or_else(|| addresses.take(3).collect::<Vec<_>>().join(",")),
         create_refusal: Refusal::of_read_only(call),
         freshness: view.freshness(),
     }))
@@ -85,7 +85,6 @@ fn is_internal(topic: &Topic) -> bool {
 }
 
 fn totals<'a>(view: &View, listed: &[Listed<'a>]) -> Totals<'a> {
-    let sizes = || listed.iter().filter_map(|(topic, _)| view.size(topic));
     let rates = listed.iter().map(|(topic, _)| (topic.messages_per_second.unwrap_or(0.0), &*topic.name));
     let kind = |trouble| match trouble {
         Trouble::NoLeader => Kind::NoLeader,
@@ -95,7 +94,7 @@ fn totals<'a>(view: &View, listed: &[Listed<'a>]) -> Totals<'a> {
     Totals {
         topics: listed.len(),
         partitions: listed.iter().map(|(topic, _)| topic.partitions.len()).sum(),
-        bytes: sizes().map(|size| size.bytes).reduce(u64::saturating_add),
+        bytes: listed.iter().map(|(topic, _)| Some(view.size(topic)?.bytes)).sum(),
         messages_per_second: rates.clone().map(|(rate, _)| rate).sum(),
         busiest: rates.max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, name)| name),
         away: view.brokers().iter().filter(|broker| broker.is_fenced).map(|broker| broker.id).collect(),

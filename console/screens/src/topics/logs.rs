@@ -2,17 +2,18 @@
 //!
 //! A partition whose leader does not answer in time is left out, and the result says so. It never counts as empty.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ottla_advice::topics::change::{Consequence, Cut, Loss};
+use ottla_advice::Severity;
+use ottla_advice::topics::change::{Consequence, Loss};
 use ottla_advice::topics::{Reader, Usage};
-use ottla_advice::{PartitionName, Severity};
 use ottla_client::admin::partitions::RecordAge;
-use ottla_client::{Edge, OffsetQuery};
+use ottla_client::admin::retention::{Cut, Cuts};
+use ottla_client::{Admin, ClientError};
 use ottla_console_cluster::image::Topic;
-use ottla_console_cluster::{Call, View};
-use ottla_vocabulary::Timestamp;
+use ottla_console_cluster::{Action, Basis, Call, Preview, Problem, Tried, View};
+use ottla_vocabulary::Offset;
 use tokio::time::timeout;
 
 /// The longest wait for a page. Requests to a leader that has just died would be retried for much longer.
@@ -21,43 +22,46 @@ pub(super) const PAGE_WAIT: Duration = Duration::from_secs(2);
 /// The longest wait for the preview of an action, which is worth more patience.
 pub(super) const PREVIEW_WAIT: Duration = Duration::from_secs(8);
 
-/// The logs by partition number.
-pub(super) type Cuts = BTreeMap<i32, Cut>;
-
 /// Returns the numbers of all partitions of a topic.
 pub(super) fn numbers(topic: &Topic) -> Vec<i32> {
     (0..topic.partitions.len() as i32).collect()
 }
 
-/// Returns the logs of some partitions, each cut before a time, or not at all.
-pub(super) async fn cuts(
-    call: &Call,
-    (view, topic): (&View, &Topic),
-    numbers: &[i32],
-    (before, wait): (Option<Timestamp>, Duration),
-) -> Cuts {
-    let partitions = led(topic, numbers);
-    let reading = Box::pin(async {
-        let mut admin = call.visitor.admin().await.ok()?;
-        let starts = admin.offsets(&partitions, OffsetQuery::Edge(Edge::Beginning)).await.ok()?;
-        let kept = match before {
-            Some(time) => admin.offsets_from(&partitions, time).await.ok()?,
-            None => starts.clone(),
-        };
-        let ends = admin.offsets(&partitions, OffsetQuery::Edge(Edge::End)).await.ok()?;
-        let cut = |name: &PartitionName| {
-            let bytes = view.partition_bytes(topic, topic.partitions.get(name.1 as usize)?);
-            Some((name.1, Cut { start: starts.get(name)?.0, kept: kept.get(name)?.0, end: ends.get(name)?.0, bytes }))
-        };
-        Some(partitions.iter().filter_map(cut).collect::<Cuts>())
+/// Makes a preview stand on the id that the topic has now. The image may still have an earlier topic of that name.
+pub(super) async fn stand_on(preview: Preview, admin: &mut Admin, topic: &Topic) -> Result<Preview, Problem> {
+    let present = admin.topic(&topic.name).await.tried(format!("look up topic {}", topic.name))?;
+    Ok(match present.is_some_and(|present| present.id == topic.id) {
+        true => preview.stands_on(topic.id),
+        false => preview.refused("The topic has just been deleted or replaced.", "Wait for the new preview."),
+    })
+}
+
+/// Returns the cuts that a preview shows, and the basis that carries them to the second step. That step keeps the cuts which
+/// the visitor has seen, if `still_hold` accepts them beside the present ones. Otherwise its preview differs, and is refused.
+pub(super) async fn cuts<Input: Sync>(
+    action: &Action<Input>,
+    reading: impl Future<Output = Result<Cuts, ClientError>> + Send,
+    still_hold: fn(&Cuts, &Cuts) -> bool,
+) -> (Cuts, Basis) {
+    let present = timeout(PREVIEW_WAIT, Box::pin(reading)).await.ok().and_then(Result::ok).unwrap_or_default();
+    let carried = action.basis.as_ref().map(Basis::offsets).unwrap_or_default();
+    let seen = present.keys().filter_map(|number| {
+        let numbers = (0..).map_while(|place| Some(carried.get(&(number.to_string(), place))?.0));
+        Some((*number, Cut::from_numbers(Vec::from_iter(numbers).try_into().ok()?)))
     });
-    timeout(wait, reading).await.ok().flatten().unwrap_or_default()
+    let cuts = Some(seen.collect()).filter(|seen| still_hold(seen, &present)).unwrap_or(present);
+    let numbers = cuts.iter().flat_map(|(number, cut)| {
+        (0..).zip(cut.to_numbers()).map(move |(place, value)| ((number.to_string(), place), Offset(value)))
+    });
+    let basis = Basis::new(action.moment(), numbers);
+    (cuts, basis)
 }
 
 /// Returns the content of a topic and its readers.
 pub(super) async fn usage(call: &Call, view: &View, topic: &Topic, wait: Duration) -> Usage {
     let numbers = numbers(topic);
-    let partitions = led(topic, &numbers);
+    let led = (0..).zip(&topic.partitions).filter(|(_, one)| one.placement.leader.is_some());
+    let partitions: BTreeSet<_> = led.map(|(number, _)| (topic.name.to_string(), number)).collect();
     let times = Box::pin(async {
         let mut admin = call.visitor.admin().await.ok()?;
         let oldest = admin.record_times(&partitions, RecordAge::Oldest).await.ok()?;
@@ -65,8 +69,9 @@ pub(super) async fn usage(call: &Call, view: &View, topic: &Topic, wait: Duratio
         let is_whole = oldest.len() == numbers.len();
         Some((oldest.into_values().flatten().min().filter(|_| is_whole), newest.into_values().flatten().max()))
     });
-    let logs = cuts(call, (view, topic), &numbers, (None, wait));
-    let (logs, times) = futures::future::join(logs, timeout(wait, times)).await;
+    let logs = Box::pin(async { call.visitor.admin().await.ok()?.uncut(&topic.name, &numbers).await.ok() });
+    let (logs, times) = futures::future::join(timeout(wait, logs), timeout(wait, times)).await;
+    let logs = logs.ok().flatten().unwrap_or_default();
     let (oldest, newest) = times.ok().flatten().unwrap_or_default();
     let messages = logs.values().map(|log| (log.end - log.start).max(0) as u64).fold(0, u64::saturating_add);
     let readers = view.readers(topic).map(|(group, reading)| Reader {
@@ -87,28 +92,15 @@ pub(super) async fn usage(call: &Call, view: &View, topic: &Topic, wait: Duratio
 }
 
 /// Returns the loss of some cuts, out of `wanted` partitions.
-pub(super) fn loss(view: &View, topic: &Topic, cuts: &Cuts, wanted: usize, before: Option<Timestamp>) -> Loss {
-    let unread = view.readers(topic).filter(|(_, reading)| {
-        let mut commits = reading.commits.iter();
-        commits.any(|(number, offset)| cuts.get(number).is_some_and(|cut| offset.0.max(cut.start) < cut.kept))
+pub(super) fn loss(view: &View, topic: &Topic, cuts: &Cuts, wanted: usize) -> Loss {
+    let commits = view.readers(topic).flat_map(|(group, reading)| {
+        reading.commits.iter().map(move |(number, offset)| (&*group.id, *number, *offset))
     });
-    Loss {
-        cuts: cuts.values().copied().collect(),
-        unmeasured: wanted - cuts.len(),
-        before,
-        unread_by: unread.map(|(group, _)| group.id.to_string()).collect(),
-    }
+    ottla_observer::loss::of_cuts(cuts, wanted, commits)
 }
 
 /// Warns that a topic has readers which a preview leaves out. It tells neither their names nor their number.
 pub(super) fn hidden_readers(view: &View, topic: &Topic) -> Option<Consequence> {
     let text = "At least one group that you may not see has offsets in this topic, and may still need its messages.";
     view.hides_readers_of(topic).then(|| (Severity::ActNow, text.to_owned()))
-}
-
-/// Returns the names of those of these partitions that have a leader.
-fn led(topic: &Topic, numbers: &[i32]) -> BTreeSet<PartitionName> {
-    let has_leader =
-        |number: i32| topic.partitions.get(number as usize).is_some_and(|one| one.placement.leader.is_some());
-    numbers.iter().filter(|number| has_leader(**number)).map(|number| (topic.name.to_string(), *number)).collect()
 }

@@ -150,13 +150,14 @@ async fn a_resource_is_written_only_if_no_tool_owns_it_and_the_brokers_agree() {
         ("topics/delete", "kubectl delete kafkatopic managed".to_owned()),
     ];
     for (path, written) in &actions {
-        let input = |topic: &str| json!({"topic": topic, "values": {"retention.ms": "5"}, "partitions": "2"});
+        let input = |topic: &str| json!({"topic": topic, "values": {"retention.ms": "5 ms"}, "partitions": "2"});
         check(path, input("managed"), written).await;
         check(path, input("synced"), "This topic is managed by Argo CD (shop)").await;
         check(path, input("guarded"), "You lack the right").await;
     }
     check("topics/delete", json!({"topic": "protected"}), "This topic is protected").await;
-    check("topics/settings", json!({"topic": "managed", "values": {"retention.ms": "soon"}}), "Invalid value").await;
+    check("topics/settings", json!({"topic": "managed", "values": {"min.insync.replicas": "soon"}}), "Invalid value")
+        .await;
     assert_eq!(admin.topic("managed").await.unwrap().unwrap().partitions.len(), 1);
     assert_eq!(admin.topic_config("managed").await.unwrap()["retention.ms"].source, ConfigSource::Inherited);
 
@@ -191,11 +192,10 @@ async fn the_loss_of_tiered_messages_must_be_confirmed_and_outlives_its_request(
             &json!({"step": step, "input": {"topic": "t", "values": values}, "confirmation": "t"}),
         )
     };
-    let smaller = json!({"retention.bytes": "1000000"});
-    for values in [&smaller, &json!({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})] {
-        let Ok(Reply::Json(body)) = crate::route(&call("preview", values)).await else { panic!("{values}") };
-        assert_eq!(serde_json::from_slice::<Value>(&body).unwrap()["preview"]["confirmation"], "t", "{values}");
-    }
+    let smaller = json!({"retention.bytes": "1 MB"});
+    let untiered = json!({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"});
+    let Ok(Reply::Json(body)) = crate::route(&call("preview", &untiered)).await else { panic!("no preview") };
+    assert_eq!(serde_json::from_slice::<Value>(&body).unwrap()["preview"]["confirmation"], "t");
 
     assert!(futures::FutureExt::now_or_never(crate::route(&call("apply", &smaller))).is_none());
     let deadline = Instant::now() + Duration::from_secs(60);

@@ -2,9 +2,9 @@
 
 import { useState } from "react";
 import type { Setting, SettingsInput } from "../../api/types/topics";
-import { ActionDialog, Change, Checkbox, Select, TextField, useApi } from "../../parts";
+import { ActionDialog, Checkbox, Select, TextField, useApi } from "../../parts";
 import { ORIGINS } from "./Settings";
-import { inWords, kindOf, toValue } from "./units";
+import { inWords, kindOf, withUnit } from "./units";
 
 const EXAMPLES = { time: "Such as 12 hours or 7 days", size: "Such as 512 MiB or 10 GiB" };
 
@@ -19,19 +19,19 @@ export interface ChangeSettingProps {
 export function ChangeSetting({ topic, onClose, ...initial }: ChangeSettingProps) {
   const settings = useApi<Setting[]>(["topics", topic, "settings"]).data ?? [];
   const [key, setKey] = useState(initial.name);
-  const [typed, setTyped] = useState(initial.value);
+  const [typed, setTyped] = useState(withUnit(initial.name, initial.value));
   const [inherits, setInherits] = useState(false);
   const setting = settings.find((one) => one.key === key);
-  const value = inherits ? null : toValue(key, typed);
+  const value = inherits ? null : typed.trim();
   const input: SettingsInput = { topic, values: { [key]: value } };
-  const shown = (value: string | null) => inWords(key, value) ?? (value || "empty");
+  const shown = (value: string | null) => inWords(key, value) ?? withUnit(key, value || "empty");
   const kind = kindOf(key);
   const choose = (next: string) => {
     setKey(next);
     setTyped("");
     setInherits(false);
   };
-  const present = setting && `${shown(setting.value)} (${ORIGINS[setting.origin].toLowerCase()})`;
+  const present = setting && `Now ${shown(setting.value)} (${ORIGINS[setting.origin].toLowerCase()})`;
   return (
     <ActionDialog
       title="Change a setting"
@@ -40,27 +40,29 @@ export function ChangeSetting({ topic, onClose, ...initial }: ChangeSettingProps
       input={value === "" ? null : input}
       onClose={onClose}
     >
-      <Select
-        label="Setting"
-        options={[...new Set([key, ...settings.map((one) => one.key)])].toSorted()}
-        hint={setting?.documentation?.replace(/<\/?(a|br|code|li|p|ul)\b[^>]*>/g, "")}
-        value={key}
-        onChange={choose}
-      />
-      <TextField
-        data-first
-        label="New value"
-        placeholder={kind && EXAMPLES[kind]}
-        disabled={inherits}
-        hint={
-          present &&
-          (value === "" ? `Now ${present}` : <Change before={present} after={value ? shown(value) : "inherited"} />)
-        }
-        value={typed}
-        onChange={setTyped}
-      />
-      {setting?.origin === "topic" && (
-        <Checkbox label="Use the brokers' value instead" checked={inherits} onChange={setInherits} />
+      {(errorOf) => (
+        <>
+          <Select
+            label="Setting"
+            options={[...new Set([key, ...settings.map((one) => one.key)])].toSorted()}
+            hint={setting?.documentation?.replace(/<\/?(a|br|code|li|p|ul)\b[^>]*>/g, "")}
+            value={key}
+            onChange={choose}
+          />
+          <TextField
+            data-first
+            label="New value"
+            placeholder={kind && EXAMPLES[kind]}
+            disabled={inherits}
+            hint={present}
+            error={errorOf(key)}
+            value={typed}
+            onChange={setTyped}
+          />
+          {setting?.origin === "topic" && (
+            <Checkbox label="Use the brokers' value instead" checked={inherits} onChange={setInherits} />
+          )}
+        </>
       )}
     </ActionDialog>
   );

@@ -4,7 +4,6 @@ import { useState } from "react";
 import type { CreateInput } from "../../api/types/topics";
 import { ActionDialog, Checkbox, Choice, navigate, TextField, to } from "../../parts";
 import styles from "./topics.module.css";
-import { inWords, toValue } from "./units";
 
 const POLICIES = [
   { value: "delete", label: "All messages, for a time" },
@@ -18,9 +17,8 @@ export function Create({ onClose }: { onClose: () => void }) {
   const [policy, setPolicy] = useState<"delete" | "compact">("delete");
   const [retention, setRetention] = useState("");
   const [asResource, setAsResource] = useState(false);
-  const retentionMs = toValue("retention.ms", retention);
   const values: Record<string, string> =
-    policy === "compact" ? { "cleanup.policy": policy } : retentionMs ? { "retention.ms": retentionMs } : {};
+    policy === "compact" ? { "cleanup.policy": policy } : retention.trim() ? { "retention.ms": retention } : {};
   const input: CreateInput = { name, partitions, replicationFactor, values, asResource };
   return (
     <ActionDialog<boolean>
@@ -61,7 +59,8 @@ export function Create({ onClose }: { onClose: () => void }) {
             <TextField
               label="Retention"
               placeholder="Brokers' default"
-              hint={inWords("retention.ms", retentionMs) ?? "Such as 12 hours or 7 days; -1 for no limit."}
+              hint="Such as 12 hours, 7 days or no limit."
+              error={errorOf("retention.ms")}
               value={retention}
               onChange={setRetention}
             />

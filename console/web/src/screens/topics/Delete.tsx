@@ -2,7 +2,7 @@
 
 import { useState } from "react";
 import type { DeleteInput, DeleteRecordsInput, RecordRange, TopicPage } from "../../api/types/topics";
-import { ActionDialog, Button, Choice, navigate, Problem, Text, TextField, to, useExport } from "../../parts";
+import { ActionDialog, Button, Choice, navigate, Text, TextField, to, useExport } from "../../parts";
 import styles from "./topics.module.css";
 
 interface Props {
@@ -85,7 +85,7 @@ export function DeleteMessages({ topic, onClose }: Props) {
 }
 
 function Export({ topic }: { topic: TopicPage }) {
-  const { start, busy, error } = useExport({ q: topic.name, as: "jsonl" });
+  const { start, busy, status } = useExport({ q: topic.name, as: "jsonl" });
   if (topic.messages === "0") return null;
   return (
     <>
@@ -94,7 +94,7 @@ function Export({ topic }: { topic: TopicPage }) {
           Export the messages first
         </Button>
       </Text>
-      {error !== null && <Problem error={error} />}
+      {status}
     </>
   );
 }

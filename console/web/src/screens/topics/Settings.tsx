@@ -19,7 +19,7 @@ import {
   useParam,
 } from "../../parts";
 import styles from "./topics.module.css";
-import { inWords } from "./units";
+import { inWords, withUnit } from "./units";
 
 export const ORIGINS: Record<SettingOrigin, string> = {
   topic: "Set on this topic",
@@ -99,7 +99,7 @@ function Value({ setting: { key, value, isSensitive } }: { setting: Setting }) {
   const words = inWords(key, value);
   return (
     <span className={styles.value}>
-      <Name>{value}</Name> {words && <Soft>{words}</Soft>}
+      <Name>{withUnit(key, value)}</Name> {words && <Soft>{words}</Soft>}
     </span>
   );
 }

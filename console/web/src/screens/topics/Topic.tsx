@@ -39,7 +39,7 @@ import {
   useParams,
 } from "../../parts";
 import { toGroup } from "../groups/address";
-import { LastMessage } from "../messages/MessageView";
+import { MessageAt } from "../messages/MessageView";
 import { ChangeSetting } from "./ChangeSetting";
 import { DeleteMessages, DeleteTopic } from "./Delete";
 import { Partitions } from "./Partitions";
@@ -141,7 +141,7 @@ function Overview({ topic }: { topic: TopicPage }) {
     <Stack gap={40}>
       <Columns>
         <Section title="Last message">
-          <LastMessage topic={name} />
+          <MessageAt topic={name} />
         </Section>
         <Stack gap={40}>
           <Section

@@ -1,9 +1,6 @@
-// Values of settings with units: `604800000` is shown as 7 days, and may be typed as "7 days".
+// Values of settings with units: `604800000` is shown as `604800000 ms` and as 7 days. The server reads both back.
 
 import { formatBytes, formatDuration } from "../../parts";
-import { toMilliseconds } from "./duration";
-
-const SIZES = ["b", "kib", "mib", "gib", "tib"];
 
 /** The largest 64-bit number, which Kafka uses for "no limit". */
 const UNLIMITED = "9223372036854775807";
@@ -21,11 +18,8 @@ export function inWords(key: string, value: string | null): string | undefined {
   return kind === "time" ? formatDuration(value) : formatBytes(value);
 }
 
-/** Returns typed text as the brokers take it. Text without a known unit is left for them to judge. */
-export function toValue(key: string, typed: string): string {
-  const [kind, text] = [kindOf(key), typed.trim()];
-  if (kind === "time") return toMilliseconds(text) ?? text;
-  const [, digits = "", name = ""] = text.toLowerCase().match(/^(\d+)\s*([a-z]+)$/) ?? [];
-  const step = SIZES.indexOf(name);
-  return kind && 0 <= step ? String(BigInt(digits) * 1024n ** BigInt(step)) : text;
+/** Returns a value with the unit of its key, which the forms demand. */
+export function withUnit(key: string, value: string): string {
+  const kind = kindOf(key);
+  return kind && /^[1-9]\d*$/.test(value) ? `${value} ${kind === "time" ? "ms" : "B"}` : value;
 }
