@@ -94,7 +94,8 @@ pub fn describe_search(facts: &SearchFacts) -> (String, String) {
 
 /// Returns the sentence of a live tail and the line below it. `skipped` counts offsets.
 pub fn describe_live(topic: &str, is_filtered: bool, skipped: u64, unchecked: u64) -> (String, String) {
-    let mut detail = format!("New {} appear at the top.", if is_filtered { "matches" } else { "messages" });
+    let new = if is_filtered { "matches" } else { "messages" };
+    let mut detail = format!("New {new} appear at the top, whatever their time and offset.");
     if 0 < skipped {
         detail += &format!(" They came too fast for that: up to {} were passed over.", counted(skipped, MESSAGES));
     }

@@ -24,7 +24,7 @@ use crate::typescript::Types;
 
 pub(crate) fn types(types: &mut Types) {
     types.add::<search::Query>().add::<search::Step>().add::<open::Opened>().add::<Topics>();
-    types.add::<send::Draft>().add::<send::Checked>().add::<copy::Selection>();
+    types.add::<send::Draft>().add::<export::Progress>().add::<copy::Selection>();
 }
 
 pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
@@ -35,6 +35,7 @@ pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
         (Verb::Get, ["one"]) => Box::pin(open::route(call)).await,
         (Verb::Get, ["bytes"]) => Box::pin(open::download(call)).await,
         (Verb::Get, ["export"]) => Box::pin(export::route(call)).await,
+        (Verb::Post, ["export"]) => Box::pin(export::follow(call)).await,
         (Verb::Post, ["send"]) => Box::pin(send::route(call)).await,
         (Verb::Post, ["copy"]) => Box::pin(copy::route(call)).await,
         _ => Err(call.unknown()),

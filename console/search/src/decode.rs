@@ -63,7 +63,8 @@ pub enum Format {
 #[derive(Debug)]
 pub struct Decoder {
     topic: String,
-    masks: Masks,
+    /// The masks of the topic.
+    pub masks: Masks,
     /// The format of values that the visitor has chosen.
     chosen: Option<Format>,
     /// The schemas. The shell adds each one that decoding asks for.
@@ -157,11 +158,6 @@ impl Decoder {
             HeaderPart { name, value }
         };
         record.headers.iter().map(decode)
-    }
-
-    /// Returns whether the topic has a mask.
-    pub fn has_masks(&self) -> bool {
-        !self.masks.is_empty()
     }
 
     /// Returns the bytes of a key or a value if they are what would be shown, so that they can be searched as they are.

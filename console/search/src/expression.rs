@@ -81,10 +81,11 @@ impl Expression {
     pub(crate) fn evaluator(&self) -> Evaluator<'_> {
         let (mut root, meter) = (Context::with_env(Arc::clone(&ENVIRONMENT)), Arc::<Meter>::default());
         let (walking, matching, patterns) = (Arc::clone(&meter), Arc::clone(&meter), Arc::clone(&self.patterns));
-        let functions: [(&str, Function); 3] = [
+        let functions: [(&str, Function); 4] = [
             (fence::WALK, Box::new(move |call| walk(call, &walking))),
             (fence::MATCHES, Box::new(move |call| matches(call, &patterns, &matching))),
             (fence::NUMBER, Box::new(number)),
+            (fence::FIELDS, Box::new(fields)),
         ];
         for (name, function) in functions {
             root.add_function(name, function).expect("the standard library has no function with an @");
@@ -117,6 +118,17 @@ impl Evaluator<'_> {
             Ok(cel::Value::Bool(is_match)) => Ok(is_match),
             Ok(_) => Err("the result must be true or false".to_owned()),
             Err(ExecutionError::NoSuchKey(key)) => Err(format!("there is no field {key:.100}; test for it with has()")),
+            Err(ExecutionError::NoSuchOverload(error)) => match (error.function(), error.argument_types()) {
+                // A tombstone, a missing key and a null field have nothing that could match.
+                (_, types) if types.iter().any(|name| name == "null_type") => Ok(false),
+                ("_._" | "_[_]", [name, _]) if name == "string" => {
+                    Err("a text has no fields; use contains()".to_owned())
+                }
+                ("_._", [name, _]) => Err(format!("a value of the type {name} has no fields")),
+                (function, types) => {
+                    Err(format!("{} does not work on {}", function.replace('_', ""), types.join(" and ")))
+                }
+            },
             Err(ExecutionError::FunctionError { message, .. }) => Err(format!("{message:.200}")),
             Err(error) => Err(format!("{:.200}", error.to_string())),
         }
@@ -143,7 +155,8 @@ fn walk<'c, 'v>(call: &mut FunctionContext<'c, 'v>, meter: &Meter) -> Outcome<'c
 
 fn matches<'c, 'v>(call: &mut FunctionContext<'c, 'v>, patterns: &[Regex], meter: &Meter) -> Outcome<'c, 'v> {
     let pattern = &patterns[integer_argument(call) as usize];
-    let text = call.args[0].downcast_ref::<CelString<'_>>().ok_or_else(|| failure("matches needs a string"))?.inner();
+    let unfit = || ExecutionError::no_such_overload("matches", vec![call.args[0].get_type().name().to_owned()]);
+    let text = call.args[0].downcast_ref::<CelString<'_>>().ok_or_else(unfit)?.inner();
     meter.spend((text.len() * (4 + states(pattern.as_str())) / 32) as i64)?;
     Ok(CowVal::owned(CelBool::from(pattern.is_match(text))))
 }
@@ -160,6 +173,12 @@ fn states(pattern: &str) -> usize {
 fn number<'c, 'v>(call: &mut FunctionContext<'c, 'v>) -> Outcome<'c, 'v> {
     let operand = call.args.swap_remove(0);
     if operand.as_sizer().is_none() { Ok(operand) } else { Err(failure("+ adds only numbers here")) }
+}
+
+/// Returns the operand of `has`. Null has no fields, so `!has(value.id)` finds a tombstone.
+fn fields<'c, 'v>(call: &mut FunctionContext<'c, 'v>) -> Outcome<'c, 'v> {
+    let operand = call.args.swap_remove(0);
+    Ok(if operand.downcast_ref::<CelNull>().is_some() { CowVal::Owned(map(std::iter::empty())) } else { operand })
 }
 
 fn integer_argument(call: &FunctionContext<'_, '_>) -> i64 {

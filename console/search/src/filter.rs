@@ -41,8 +41,8 @@ pub enum Verdict {
 
 /// Applies a filter to many messages on one thread.
 pub(crate) struct Matcher<'f> {
-    filter: &'f Filter,
-    decoder: &'f Decoder,
+    pub(crate) filter: &'f Filter,
+    pub(crate) decoder: &'f Decoder,
     evaluator: Option<Evaluator<'f>>,
     /// The buffer for text without its JSON escapes.
     unescaped: Vec<u8>,

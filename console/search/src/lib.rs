@@ -35,6 +35,6 @@ pub use line::{Limits, Line, LineError, Term};
 pub use mask::{MaskRule, Masks};
 pub use merge::{Merge, Order, Ranges};
 pub use ottla_schema_log::{Framing, SchemaId, Side};
-pub use plan::{Extent, plan_offsets};
+pub use plan::plan_offsets;
 pub use scan::{Keep, Match, Pause, Scan, Tally, Window};
 pub use schemas::{Lookup, Schemas};

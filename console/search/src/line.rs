@@ -5,12 +5,16 @@
 use std::fmt;
 use std::ops::Range;
 
+use ottla_text::{duration, number, size, time};
+
 use crate::merge::Order;
 
 /// The length of a line. It is part of an address, and holds an expression of up to 2 KiB.
 const LINE_BYTES_MAX: usize = 4096;
 /// The texts of one search. Each is one more pass over every message.
 const TEXTS_MAX: usize = 16;
+/// The words of a time, or of a range of offsets whose digits are grouped.
+const PHRASE_WORDS_MAX: usize = 14;
 
 /// A parsed search line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -76,7 +80,8 @@ pub struct LineError {
 }
 
 /// A term in words, and the CEL that it stands for.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, ts_rs::TS)]
+#[ts(rename = "SearchTerm")]
 pub struct Term {
     /// The words.
     pub label: String,
@@ -106,19 +111,16 @@ impl Line {
             return Err(refused("topic", format!("the line must begin with a topic's name; got {topic:?}")));
         }
         let mut line = Line { topic, ..Line::default() };
-        let mut follows_day = false;
-        while let Some(Word { text, plain_bytes }) = next_word(&mut rest)? {
-            let is_plain = plain_bytes.is_none();
-            let continues_time = std::mem::take(&mut follows_day) && is_plain && is_clock(&text, false);
+        loop {
+            if let Some((name, value)) = next_phrase(&mut rest) {
+                line.read_term(name, &value)?;
+                continue;
+            }
+            let Some(Word { text, plain_bytes }) = next_word(&mut rest)? else { break };
             let named = text.split_once(':').filter(|(name, _)| plain_bytes.is_none_or(|plain| name.len() < plain));
-            if is_plain && text == "where" {
+            if plain_bytes.is_none() && text == "where" {
                 line.expression = Some(rest.trim().to_owned());
                 break;
-            } else if let Some(time) = line.time.as_mut().filter(|_| continues_time) {
-                *time = format!("{time} {text}");
-            } else if is_plain && (is_day(&text) || is_clock(&text, true)) {
-                follows_day = is_day(&text);
-                set_once("time", &mut line.time, text)?;
             } else if !named.map_or(Ok(false), |(name, value)| line.read_term(name, value))? && !text.is_empty() {
                 line.texts.push(text);
             }
@@ -148,27 +150,20 @@ impl Line {
             let list = Vec::from_iter(self.partitions.iter().map(i32::to_string)).join(", ");
             add(format!("partition {list}"), format!("partition in [{list}]"));
         }
-        match self.offsets.as_ref().map(|offsets| (offsets.start, offsets.end - 1)) {
-            Some((first, last)) if first == last => add(format!("offset {first}"), format!("offset == {first}")),
-            Some((first, last)) if last == i64::MAX - 1 => {
-                add(format!("offsets from {first}"), format!("offset >= {first}"));
+        if let Some((first, last)) = self.offsets.as_ref().map(|offsets| (offsets.start, offsets.end - 1)) {
+            let from = format!("offset >= {first}");
+            match last {
+                _ if first == last => add(format!("offset {first}"), format!("offset == {first}")),
+                _ if last == i64::MAX - 1 => add(format!("offsets from {first}"), from),
+                _ => add(format!("offsets {first} to {last}"), format!("{from} && offset <= {last}")),
             }
-            Some((first, last)) => {
-                add(format!("offsets {first} to {last}"), format!("offset >= {first} && offset <= {last}"));
-            }
-            None => {}
         }
         if let Some(key) = &self.key {
             add(format!("key is “{key}”"), format!("string(key) == {}", quoted(key)));
         }
         for (name, value) in &self.headers {
-            match value {
-                Some(value) => {
-                    add(
-                        format!("header {name} is “{value}”"),
-                        format!("headers[{}] == {}", quoted(name), quoted(value)),
-                    );
-                }
+            match value.as_ref().map(|value| (value, format!("headers[{}] == {}", quoted(name), quoted(value)))) {
+                Some((value, cel)) => add(format!("header {name} is “{value}”"), cel),
                 None => add(format!("has header {name}"), format!("{} in headers", quoted(name))),
             }
         }
@@ -247,7 +242,7 @@ impl fmt::Display for Line {
         let (own, usual) = (self.limits, Limits::default());
         add("limit", (own.hits_max != usual.hits_max).then(|| own.hits_max.to_string()));
         add("limit", (own.seconds_max != usual.seconds_max).then(|| format!("{}s", own.seconds_max)));
-        add("limit", (own.bytes_max != usual.bytes_max).then(|| format!("{}MiB", own.bytes_max >> 20)));
+        add("limit", (own.bytes_max != usual.bytes_max).then(|| format!("{}B", own.bytes_max)));
         words.extend(self.texts.iter().map(|text| in_quotes(text)));
         words.extend(self.expression.iter().map(|expression| format!("where {expression}")));
         out.write_str(&words.join(" "))
@@ -263,6 +258,18 @@ fn set_once<T>(term: &'static str, place: &mut Option<T>, value: T) -> Result<()
         None => Ok(()),
         Some(_) => Err(refused(term, "may be given once; put a word in quotes to search for it as text")),
     }
+}
+
+/// Takes a time or offsets, which the page prints as several words. Returns the name of their term, and their text.
+fn next_phrase(rest: &mut &str) -> Option<(&'static str, String)> {
+    let named = |name| Some((name, rest.trim_start().strip_prefix(name)?.strip_prefix([':', ' '])?));
+    let (name, after) = ["time", "since", "until", "offset"].into_iter().find_map(named).unwrap_or(("time", rest));
+    let words = Vec::from_iter(after.split_whitespace().take(PHRASE_WORDS_MAX));
+    let fits =
+        |words: &&[&str]| if name == "offset" { parse_offsets(&words.join(" ")).is_some() } else { is_time(words) };
+    let phrase = (1..=words.len()).rev().map(|count| &words[..count]).find(fits)?;
+    *rest = phrase.iter().fold(after, |after, word| &after.trim_start()[word.len()..]);
+    Some((name, phrase.join(" ")))
 }
 
 /// Takes the next word. Within double quotes, spaces belong to it and `\` takes the next quote or `\` literally.
@@ -302,6 +309,32 @@ fn awaits_value(start: &str) -> bool {
         || (start.starts_with("header:") && start.ends_with('='))
 }
 
+/// Returns true if words look like a time. One that then cannot be read is refused, and never searched for as a text.
+fn is_time(words: &[&str]) -> bool {
+    match words {
+        [word] if is_day(word) || is_clock(word, true) => true,
+        [range] if let Some((from, until)) = range.split_once("..") => {
+            is_time(&[from]) && (until == "now" || (!until.contains("..") && is_time(&[until])))
+        }
+        [day, clock] if is_day(day) => is_clock(clock, false) || is_zone(clock),
+        [time @ .., zone] if is_zone(zone) => is_time(time),
+        [amount, "ago"] => amount.starts_with(char::is_numeric),
+        [amount, unit, "ago"] if amount.parse::<f64>().is_ok() && unit.starts_with(char::is_alphabetic) => true,
+        ["last", span @ ..] | [span @ .., "ago"] | span => {
+            let span = span.join(" ");
+            span.starts_with(char::is_numeric) && !span.contains(':') && duration::parse(&span).is_some()
+        }
+    }
+}
+
+/// Returns true for words such as `UTC`, `GMT-5`, `CEST`, `Europe/Prague` and `pm`, but not for HTTP's methods.
+fn is_zone(word: &str) -> bool {
+    let is_short = (3..=4).contains(&word.len()) && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    ["utc", "gmt", "am", "pm"].contains(&word.split(['+', '-']).next().unwrap_or(word).to_ascii_lowercase().as_str())
+        || (is_short && word.ends_with('T') && !["GET", "PUT", "POST"].contains(&word))
+        || (word.contains('/') && time::Zone::named(word).is_some())
+}
+
 /// Returns whether a word is `today`, `yesterday`, or begins with an ISO date.
 fn is_day(word: &str) -> bool {
     let shape = word.bytes().take(11).map(|byte| if byte.is_ascii_digit() { b'0' } else { byte });
@@ -311,29 +344,32 @@ fn is_day(word: &str) -> bool {
 /// Returns whether a word is a time of day or a range of them. Without a day before it, `9-10` is text.
 fn is_clock(word: &str, needs_minutes: bool) -> bool {
     let is_part = |part: &str| (1..=2).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
-    word.split([':', '-']).all(is_part) && (!needs_minutes || word.contains(':'))
+    let is_one = |clock: &str| match clock.split_once(['.', ',']) {
+        Some((whole, fraction)) => {
+            whole.contains(':') && whole.split(':').all(is_part) && fraction.parse::<u32>().is_ok()
+        }
+        None => clock.split(':').all(is_part),
+    };
+    word.trim_end_matches('Z').split(['-', '–', '+']).all(is_one) && (!needs_minutes || word.contains(':'))
 }
 
 fn parse_offsets(text: &str) -> Option<Range<i64>> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
-    let start: i64 = if first.is_empty() && !last.is_empty() { 0 } else { first.parse().ok()? };
-    let end = if last.is_empty() { i64::MAX } else { last.parse::<i64>().ok()?.checked_add(1)? };
+    let read = |text: &str| number::ungrouped(text).parse::<i64>().ok().filter(|_| text.trim() == text);
+    let start = if first.is_empty() && !last.is_empty() { 0 } else { read(first)? };
+    let end = if last.is_empty() { i64::MAX } else { read(last)?.checked_add(1)? };
     (start < end).then_some(start..end)
 }
 
-fn parse_limit(limits: Limits, text: &str) -> Option<Limits> {
-    let (number, unit) = text.split_at(text.find(|one: char| !one.is_ascii_digit()).unwrap_or(text.len()));
-    let number = u64::from(number.parse::<u32>().ok().filter(|number| 0 < *number)?);
-    let limits = match unit {
-        "" => Limits { hits_max: number as usize, ..limits },
-        "s" => Limits { seconds_max: number, ..limits },
-        "MiB" => Limits { bytes_max: number << 20, ..limits },
-        "GiB" => Limits { bytes_max: number << 30, ..limits },
-        _ => return None,
-    };
-    let Limits { hits_max, bytes_max, seconds_max } = Limits::MAX;
-    (limits.hits_max <= hits_max && limits.bytes_max <= bytes_max && limits.seconds_max <= seconds_max)
-        .then_some(limits)
+fn parse_limit(mut limits: Limits, text: &str) -> Option<Limits> {
+    let max = Limits::MAX;
+    match (text.parse(), size::parse(text)) {
+        (Ok(hits), _) => limits.hits_max = hits,
+        (_, Some(bytes)) => limits.bytes_max = bytes,
+        _ => limits.seconds_max = duration::parse(text)?.as_secs(),
+    }
+    let fits = (1..=max.hits_max).contains(&limits.hits_max) && (1..=max.bytes_max).contains(&limits.bytes_max);
+    (fits && (1..=max.seconds_max).contains(&limits.seconds_max)).then_some(limits)
 }
 
 fn quoted(text: &str) -> String {

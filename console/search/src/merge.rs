@@ -39,10 +39,12 @@ pub struct Merge<T> {
     /// The partition that is read before all others.
     preferred: Option<i32>,
     hits_left: usize,
-    tally: Tally,
-    bytes: u64,
-    first_failure: Option<String>,
-    has_unreadable_batch: bool,
+    /// The messages outside of [`Merge::remaining`].
+    pub tally: Tally,
+    /// The bytes that were fetched.
+    pub bytes: u64,
+    /// The first message that could not be checked, and why.
+    pub first_failure: Option<String>,
 }
 
 #[derive(Debug)]
@@ -73,16 +75,7 @@ impl<T> Merge<T> {
             Lane { unread, waiting, reached: None, window_offsets, offset_bytes: 0, state: State::Idle }
         };
         let lanes = ranges.into_iter().map(|(partition, unread)| (partition, lane(unread))).collect();
-        Merge {
-            order,
-            lanes,
-            preferred,
-            hits_left: hits_max,
-            tally: Tally::default(),
-            bytes: 0,
-            first_failure: None,
-            has_unreadable_batch: false,
-        }
+        Merge { order, lanes, preferred, hits_left: hits_max, tally: Tally::default(), bytes: 0, first_failure: None }
     }
 
     /// Returns the window that is needed most, among the partitions that no worker reads.
@@ -116,7 +109,6 @@ impl<T> Merge<T> {
         (lane.waiting, lane.reached, lane.state) = (scan.hits, scan.reached.or(lane.reached), State::Idle);
         (self.tally, self.bytes) = (self.tally + scan.tally, self.bytes + scan.fetched.0);
         self.first_failure = self.first_failure.take().or(scan.first_failure);
-        self.has_unreadable_batch |= scan.has_unreadable_batch;
     }
 
     /// Gives up a partition. Its unread offsets stay in [`Merge::remaining`].
@@ -156,26 +148,6 @@ impl<T> Merge<T> {
     pub fn reached(&self) -> Option<Timestamp> {
         let open = self.lanes.values().filter(|lane| lane.is_open());
         open.min_by_key(|lane| lane.rank(self.order))?.head()
-    }
-
-    /// Returns the messages outside of [`Merge::remaining`].
-    pub fn tally(&self) -> Tally {
-        self.tally
-    }
-
-    /// Returns the bytes that were fetched.
-    pub fn bytes(&self) -> u64 {
-        self.bytes
-    }
-
-    /// Returns the first message that could not be checked, and why.
-    pub fn first_failure(&self) -> Option<&str> {
-        self.first_failure.as_deref()
-    }
-
-    /// Returns whether a batch was skipped, because it is damaged or too large.
-    pub fn has_unreadable_batch(&self) -> bool {
-        self.has_unreadable_batch
     }
 
     /// Returns the partition whose next message comes first, among those that fit.

@@ -84,7 +84,6 @@ pub struct Scan<T> {
     /// The time at the end of the window at which the search continues.
     pub(crate) reached: Option<Timestamp>,
     pub(crate) first_failure: Option<String>,
-    pub(crate) has_unreadable_batch: bool,
 }
 
 #[derive(Debug)]
@@ -97,29 +96,11 @@ pub(crate) struct Hit<T> {
 }
 
 impl<T> Scan<T> {
-    /// Begins a window.
-    pub fn new(window: Window) -> Scan<T> {
+    /// Begins a window. `weigh` returns a hit's size in bytes, since a decoded hit can be far larger than its record.
+    pub fn new(window: Window, weigh: fn(&T) -> usize) -> Scan<T> {
         let (position, hits, tally) = (window.offsets.start, VecDeque::new(), Tally::default());
-        let (reached, first_failure) = (None, None);
-        Scan {
-            window,
-            position,
-            hits,
-            tally,
-            cut_off: tally,
-            kept_bytes: 0,
-            fetched: (0, 0),
-            reached,
-            first_failure,
-            weigh: |_| 0,
-            has_unreadable_batch: false,
-        }
-    }
-
-    /// Sets the function that returns a hit's size in bytes. A decoded hit can be far larger than its record.
-    #[must_use]
-    pub fn weighing(self, weigh: fn(&T) -> usize) -> Scan<T> {
-        Scan { weigh, ..self }
+        let (fetched, reached, first_failure) = Default::default();
+        Scan { window, position, hits, tally, cut_off: tally, kept_bytes: 0, weigh, fetched, reached, first_failure }
     }
 
     /// Returns the offset and the size of the next fetch; `None` once the window is read.
@@ -160,7 +141,7 @@ impl<T> Scan<T> {
             }
             // A header has no lowest timestamp, so only batches before the times can be skipped.
             if filter.times.start <= header.max_timestamp.0 {
-                let mut reading = Reading { matcher: &mut matcher, filter, decoder, batch, keep, is_cancelled };
+                let mut reading = Reading { matcher: &mut matcher, batch, keep, is_cancelled };
                 self.read_batch(&mut reading, decompressor)?;
             }
             self.fetched.0 += batch.bytes().len() as u64;
@@ -214,14 +195,13 @@ impl<T> Scan<T> {
         let unread = header.next_offset().0.min(self.window.offsets.end) - header.base_offset.0.max(self.position);
         let unread = unread.min(header.records_count.into()).max(0).cast_unsigned();
         self.tally = self.tally + Tally { read: unread, unchecked: unread };
-        self.has_unreadable_batch = true;
         self.note_failure(header.base_offset, &format!("Its batch cannot be read: {failure}."));
         Ok(())
     }
 
     fn read_record(&mut self, reading: &mut Reading<'_, '_, T>, record: &Record<'_>) -> Result<(), Lookup> {
         let (partition, order) = (self.window.partition, self.window.order);
-        let is_in_time = reading.filter.times.contains(&record.timestamp.0);
+        let is_in_time = reading.matcher.filter.times.contains(&record.timestamp.0);
         let verdict = if is_in_time { reading.matcher.test(partition, record)? } else { Verdict::Miss };
         let is_full = self.window.hits_max <= self.hits.len();
         let before = self.tally;
@@ -236,8 +216,12 @@ impl<T> Scan<T> {
                 return Ok(());
             }
             Verdict::Match => {
-                let kept =
-                    (reading.keep)(&Match { partition, record, batch: reading.batch, decoder: reading.decoder })?;
+                let kept = (reading.keep)(&Match {
+                    partition,
+                    record,
+                    batch: reading.batch,
+                    decoder: reading.matcher.decoder,
+                })?;
                 if let Some(dropped) = self.hits.pop_front_if(|_| is_full) {
                     (self.window.offsets.start, self.cut_off) = (dropped.offset + 1, dropped.tally);
                     self.reached = Some(dropped.time);
@@ -263,8 +247,6 @@ impl<T> Scan<T> {
 /// All that is needed to read the records of one batch.
 struct Reading<'r, 'f, T> {
     matcher: &'r mut Matcher<'f>,
-    filter: &'f Filter,
-    decoder: &'f Decoder,
     batch: &'r BatchView<'r>,
     keep: Keep<'r, T>,
     is_cancelled: &'r dyn Fn() -> bool,

@@ -38,7 +38,7 @@ fn decoder(fields: &str, method: &str) -> Decoder {
 /// Reads a window with fetches of at most two batches. The registry has only schema 1.
 fn read<T>(log: &Log, window: Window, filter: &Filter, decoder: &mut Decoder, keep: Keep<'_, T>) -> Scan<T> {
     let batches = Vec::from_iter(log[&window.partition].iter().map(|bytes| BatchView::parse(bytes).unwrap()));
-    let mut scan = Scan::new(window);
+    let mut scan = Scan::new(window, |_| 0);
     while let Some((offset, _)) = scan.wanted() {
         let fetched = Vec::from_iter(batches.iter().copied().filter(|one| offset < one.header().next_offset()).take(2));
         let next = fetched.last().map_or(Offset(i64::MAX), |last| last.header().next_offset());
@@ -74,7 +74,7 @@ fn search_single<T>(
 fn verdict(log: &Log, terms: &str, decoder: Decoder) -> String {
     match search_single(log, &format!("orders {terms}"), decoder, &|_| Ok(())) {
         Ok((_, Some(()))) => "match".to_owned(),
-        Ok((merge, None)) => merge.first_failure().unwrap_or("miss").to_owned(),
+        Ok((merge, None)) => merge.first_failure.as_deref().unwrap_or("miss").to_owned(),
         Err(error) => error.to_string(),
     }
 }
@@ -85,7 +85,7 @@ fn a_window_ends_when_its_decoded_matches_are_large() {
     (0..100).for_each(|_| _ = builder.push(Timestamp(5), None, None, &[]));
     let bytes = builder.finish().unwrap();
     let window = Merge::<()>::new(Ranges::from([(0, 0..100)]), Order::Oldest, usize::MAX, None).next_window().unwrap();
-    let mut scan = Scan::new(window).weighing(|()| 1 << 20);
+    let mut scan = Scan::new(window, |()| 1 << 20);
     let tools = (&Filter::all(), &decoder("", "hide"), &mut Decompressor::new());
     scan.feed((&[BatchView::parse(&bytes).unwrap()], Offset(100)), tools, &|_| Ok(()), &|| false).unwrap();
     assert_eq!(scan.hits.len(), 5);

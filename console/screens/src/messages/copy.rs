@@ -44,11 +44,9 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
         (ottla_advice::count(count, "message"), Source::new(call, topic), Source::new(call, to));
     let title = format!("Send {messages} to {to}");
     // A producer would create a missing topic, if the brokers allow that.
-    let partition_count = match target.reader().describe().await {
-        Ok((_, count)) => count,
-        Err(problem)
-            if problem.status == StatusCode::NOT_FOUND || problem.status == StatusCode::UNPROCESSABLE_ENTITY =>
-        {
+    let (target_id, partition_count) = match target.reader().describe().await {
+        Ok(found) => found,
+        Err(problem) if [404, 422].contains(&problem.status) => {
             let reason = format!("There is no topic {to} that you may see.");
             let preview = Preview::new(call, title).refused(reason, "Choose another.");
             return action.is_cleared(&preview).map(|_| preview.reply(()));
@@ -61,24 +59,17 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
         preview = preview.refused(reason, "Choose a topic with the same masks.");
     }
     let records = slots::glance(call, Box::pin(read(&source, &stretches, topic == to))).await?;
-    let (shell, tombstones) =
-        (copy_command(topic, &stretches, to), records.iter().filter(|one| one.value.is_none()).count());
+    let (shell, (source_id, _)) = (copy_command(topic, &stretches, to), source.reader().describe().await?);
     let kept = format!(
         "Keys, values and headers keep their bytes. Each copy gets a new time, and the header {ORIGIN_HEADER}."
     );
-    preview = preview.consequence(Severity::Note, kept).command(&shell);
+    preview =
+        preview.consequence(Severity::Note, kept).command(&shell).stands_on((source_id, target_id, partition_count));
     if records.len() < count {
         let reason = format!("Only {} of the {messages} still exist in {topic}.", records.len());
         preview = preview.refused(reason, "Search again, and select from the new result.");
     }
-    if 0 < tombstones {
-        let text = format!("{tombstones} of them have no value. In a compacted topic, that deletes their keys.");
-        preview = preview.consequence(Severity::Look, text);
-    }
-    if 1 < partition_count && Box::pin(may_miss_keys(call, to, &records)).await? {
-        let reason = format!("The console does not know which partitions of {to} hold the keys of the tombstones.");
-        preview = preview.refused(reason, "Run the command instead, which finds the keys.");
-    }
+    preview = Box::pin(send::with_compaction(call, preview, (to, partition_count), &records)).await?;
     if topic == to {
         preview = preview.consequence(Severity::Look, "This is their own topic, so its readers get them twice.");
     } else if let Some(reason) = Box::pin(misreading(&source, to, &records)).await {
@@ -121,15 +112,6 @@ async fn read(source: &Source, stretches: &[Stretch], keeps_partitions: bool) ->
         }
     }
     Ok(records)
-}
-
-/// Returns whether a tombstone would be placed by its hash in a compacted topic. An unknown policy counts as compaction.
-async fn may_miss_keys(call: &Call, to: &str, records: &[NewRecord]) -> Result<bool, Problem> {
-    if !records.iter().any(|one| one.key.is_some() && one.value.is_none() && one.partition.is_none()) {
-        return Ok(false);
-    }
-    let policy = call.visitor.admin().await?.topic_values(&[to], "cleanup.policy").await.unwrap_or_default();
-    Ok(policy.get(to).is_none_or(|policy| policy.contains("compact")))
 }
 
 /// Returns why the readers of another topic may decode the records with other schemas. An id keeps its bytes, but the
@@ -219,7 +201,8 @@ mod tests {
         for (to, partition) in [("t", Some(4)), ("other", None)] {
             let copies = Box::pin(read(&Source::new(&call, "t"), &stretches, to == "t")).await.unwrap();
             assert_eq!(copies[0].partition, partition);
-            assert_eq!(Box::pin(may_miss_keys(&call, to, &copies)).await.unwrap(), partition.is_none());
+            let preview = Box::pin(send::with_compaction(&call, Preview::new(&call, ""), (to, 7), &copies)).await;
+            assert_eq!(preview.unwrap().refusal.is_some(), partition.is_none());
         }
         assert!(copy_command("t", &stretches, "t").ends_with("--timestamp now --partition 4"));
         cluster.close();

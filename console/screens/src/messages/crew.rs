@@ -33,7 +33,7 @@ impl<T: Send + 'static> Crew<T> {
         while self.busy.len() < READERS_MAX
             && let Some(window) = self.merge.next_window()
         {
-            let (mut reader, job) = (self.reader(), self.job.clone());
+            let (mut reader, job) = (self.idle.pop().unwrap_or_else(|| self.source.reader()), self.job.clone());
             self.busy.spawn(async move {
                 let partition = window.partition;
                 let scan = Box::pin(reader.read(window, &job)).await;
@@ -66,12 +66,11 @@ impl<T: Send + 'static> Crew<T> {
         (self.merge, self.failures, self.busy) = (merge, BTreeMap::new(), JoinSet::new());
     }
 
-    /// Lends out a reader.
-    pub(super) fn reader(&mut self) -> Reader {
-        self.idle.pop().unwrap_or_else(|| self.source.reader())
-    }
-
-    pub(super) fn take_back(&mut self, reader: Reader) {
-        self.idle.push(reader);
+    /// Returns a reader that has no window.
+    pub(super) fn reader(&mut self) -> &mut Reader {
+        if self.idle.is_empty() {
+            self.idle.push(self.source.reader());
+        }
+        &mut self.idle[0]
     }
 }

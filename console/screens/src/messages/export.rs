@@ -1,18 +1,21 @@
 //! The download of all matches of a line, or of chosen messages, partition by partition and oldest first.
 //!
 //! It is produced as fast as the browser takes it. A failure breaks the connection, so a file that is incomplete is
-//! never saved as if it were whole.
+//! never saved as if it were whole. A browser does not say why a download has failed, so the page follows it in a second request.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use futures::{StreamExt, stream};
-use ottla_console_cluster::{Call, Problem, Reply, Zone};
+use futures::{FutureExt, StreamExt, stream};
+use ottla_console_cluster::{Call, Problem, Reply};
 use ottla_http::{Body, Bytes, StatusCode};
-use ottla_search::{Filter, Format, Lookup, Match, Part, Side};
+use ottla_search::{Filter, Format, Line, Lookup, Match, Merge, Part, Side};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
+use tokio::time::sleep;
 
 use super::plan::Plan;
 use super::reader::{Job, Reader};
@@ -22,58 +25,125 @@ use super::{open, plan, slots};
 const PLACES_MAX: usize = 500;
 /// The wait for open transactions. Proxies commonly give up on a response after a minute, and the reason would be lost.
 const WAIT_MAX: Duration = Duration::from_secs(50);
+/// The wait for the browser to begin its download. The export has one of the visitor's slots meanwhile.
+const PICKUP_WAIT: Duration = Duration::from_secs(30);
+const PROGRESS_GAP: Duration = Duration::from_millis(250);
 
 /// Adjacent offsets of one partition.
 pub(super) type Stretch = (i32, Range<i64>);
 
-/// Answers `export?q=LINE&as=jsonl|csv`, optionally with `places`, `format`, and `zone`, since a link has no headers.
-///
-/// With `check=true`, it answers `null` in place of the file. The page asks that first, because a browser does not show why
-/// a download was refused.
-pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
-    export(call, WAIT_MAX).await
+/// How an export stands.
+#[derive(Clone, Default, serde::Serialize, ts_rs::TS)]
+#[serde(rename_all = "camelCase")]
+#[ts(rename = "ExportProgress")]
+pub(super) struct Progress {
+    exported: usize,
+    /// The messages among them that are written as bytes, because they could not be decoded.
+    undecoded: usize,
+    is_complete: bool,
+    problem: Option<Problem>,
 }
 
-async fn export(call: &Call, wait_max: Duration) -> Result<Reply, Problem> {
+/// The files that no browser has asked for yet, by their visitors and tickets.
+#[derive(Default)]
+struct Files(Mutex<BTreeMap<(String, String), Reply>>);
+
+struct Export {
+    reader: Reader,
+    /// Keeps the line of each match, and true if it could not be decoded.
+    job: Job<(String, bool)>,
+    stretches: VecDeque<Stretch>,
+    merge: Merge<(String, bool)>,
+    topic_id: u128,
+    /// The number of chosen messages, or 0.
+    chosen: usize,
+    progress: Arc<Mutex<Progress>>,
+    _slot: slots::Slot,
+}
+
+/// Answers a POST to `export?q=LINE&as=jsonl|csv&ticket=TEXT`, optionally with `places` and `format`. It prepares the file,
+/// and reports its progress until the download has ended.
+pub(super) async fn follow(call: &Call) -> Result<Reply, Problem> {
+    let (files, progress) = (call.cluster.part::<Files>(), Arc::<Mutex<Progress>>::default());
+    let ticket = (call.visitor.principal().to_owned(), call.required("ticket")?.to_owned());
+    let file = export(call, WAIT_MAX, Arc::clone(&progress)).await?;
+    files.0.lock().insert(ticket.clone(), file);
+    tokio::spawn(sleep(PICKUP_WAIT).map(move |()| drop(files.0.lock().remove(&ticket))));
+    Ok(Reply::lines(stream::unfold(Some(progress), |progress| async move {
+        let progress = progress?;
+        sleep(PROGRESS_GAP).await;
+        let is_running = 1 < Arc::strong_count(&progress);
+        let line = progress.lock().clone();
+        Some((line, is_running.then_some(progress)))
+    })))
+}
+
+/// Answers a GET with the file of a `ticket`. A program that needs no progress gives the other parameters instead.
+pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
+    let Some(ticket) = call.query("ticket") else { return export(call, WAIT_MAX, Arc::default()).await };
+    let file = call.cluster.part::<Files>().0.lock().remove(&(call.visitor.principal().to_owned(), ticket.to_owned()));
+    file.ok_or_else(|| Problem::not_found("export", ticket).with_remedy("Export the messages again."))
+}
+
+async fn export(call: &Call, wait_max: Duration, progress: Arc<Mutex<Progress>>) -> Result<Reply, Problem> {
     let extension = call.required("as")?;
     if !["jsonl", "csv"].contains(&extension) {
         return Err(Problem::invalid("as", "must be jsonl or csv", extension, "Correct the address."));
     }
-    let mut call = call.clone();
-    call.zone = call.query("zone").map(Zone::named).transpose()?.unwrap_or_default();
     let places = call.query("places").map(|places| stretches(places.split(','))).transpose()?;
-    let slot = slots::take(&call).await?;
-    let (mut plan, filter, mut reader) =
-        Box::pin(plan::prepare(&call, call.required("q")?, open::format(&call)?, None)).await?;
-    // Chosen messages may no longer match a relative time.
-    let filter = if places.is_some() { Filter::all() } else { filter };
-    let stretches: VecDeque<Stretch> = match places {
-        Some(places) => places.into(),
-        None => Box::pin(all_offsets(&mut plan, &mut reader, wait_max)).await?,
+    let chosen = places.iter().flatten().flat_map(|(_, offsets)| offsets.clone()).count();
+    let slot = slots::take(call).await?;
+    let line = Line { includes_late: true, ..plan::parse_line(call.required("q")?)? };
+    let (mut plan, filter, mut reader) = Box::pin(plan::prepare(call, line, open::format(call)?, None)).await?;
+    let (filter, stretches) = match places {
+        // Chosen messages may no longer match a relative time.
+        Some(places) => (Filter::all(), places.into()),
+        None => (filter, Box::pin(all_offsets(&mut plan, &mut reader, wait_max)).await?),
     };
-    if call.query("check") == Some("true") {
-        return Ok(Reply::Json(b"null".to_vec()));
-    }
-    let (topic, is_csv) = (plan.line.topic.clone(), extension == "csv");
-    let mut job = Job::new(filter, move |found| if is_csv { csv_line(found) } else { json_line(&topic, found) });
-    job.weigh = String::len;
-    let state = Box::new((reader, job, stretches, open::along(0, 0..0, 0), slot));
-    let chunks = stream::try_unfold(state, |mut state| async move {
-        let (reader, job, stretches, merge, _) = &mut *state;
-        while merge.is_over() {
-            let Some((partition, offsets)) = stretches.pop_front() else { return Ok(None) };
-            *merge = open::along(partition, offsets, usize::MAX);
-        }
-        let lines = Box::pin(reader.next_hits(merge, job)).await.map_err(std::io::Error::other)?;
-        if merge.has_unreadable_batch() || (reader.registry_failure.is_some() && merge.first_failure().is_some()) {
-            return Err(std::io::Error::other("a batch cannot be read, or the registry does not answer"));
-        }
-        Ok(Some((Bytes::from(lines.concat()), state)))
+    let (name, is_csv) = (format!("{}.{extension}", plan.line.topic), extension == "csv");
+    let (topic, topic_id, merge) = (plan.line.topic, plan.topic_id, open::along(0, 0..0, 0));
+    let keep = move |found: &Match<'_>| if is_csv { csv_line(found) } else { Ok((json_line(&topic, found)?, false)) };
+    let mut job = Job::new(filter, keep);
+    job.weigh = |(line, _)| line.len();
+    let export = Box::new(Export { reader, job, stretches, merge, topic_id, chosen, progress, _slot: slot });
+    let chunks = stream::try_unfold(export, |mut export| async move {
+        let chunk = Box::pin(export.next_chunk()).await;
+        export.progress.lock().problem = chunk.as_ref().err().cloned();
+        Ok(chunk.map_err(std::io::Error::other)?.map(|chunk| (chunk, export)))
     });
     let heading =
         stream::iter(is_csv.then(|| Ok(Bytes::from_static(b"partition,offset,timestamp,key,value,headers\r\n"))));
-    let name = format!("{}.{extension}", plan.line.topic);
     Ok(Reply::Download { name, body: Body::Stream(heading.chain(chunks).boxed()) })
+}
+
+impl Export {
+    /// Returns the next lines, or `None` once the file is known to be complete.
+    async fn next_chunk(&mut self) -> Result<Option<Bytes>, Problem> {
+        let Export { reader, job, stretches, merge, progress, .. } = self;
+        let failed = |answer| Problem::new(StatusCode::CONFLICT, "export all messages", answer, "No file was saved.");
+        let deleted = || failed("Messages were deleted before they could be read.".to_owned());
+        while merge.is_over() {
+            let Some((partition, offsets)) = stretches.pop_front() else {
+                let is_complete =
+                    reader.describe().await?.0 == self.topic_id && self.chosen <= progress.lock().exported;
+                progress.lock().is_complete = is_complete;
+                return if is_complete { Ok(None) } else { Err(deleted()) };
+            };
+            *merge = open::along(partition, offsets, usize::MAX);
+        }
+        let lines = reader.next_hits(merge, job).await?;
+        if let Some(reason) = &reader.registry_failure {
+            return Err(failed(format!("The messages cannot be decoded: {reason}.")));
+        } else if let Some(reason) = merge.first_failure.take() {
+            return Err(failed(reason).with_remedy("No file was saved. Change the line, or select the messages."));
+        } else if reader.has_missed_offsets {
+            return Err(deleted());
+        }
+        let mut progress = progress.lock();
+        progress.exported += lines.len();
+        progress.undecoded += lines.iter().filter(|(_, is_undecoded)| *is_undecoded).count();
+        Ok(Some(String::from_iter(lines.into_iter().map(|(line, _)| line)).into()))
+    }
 }
 
 /// Returns the offsets of all matches, once the transactions that hide some have ended.
@@ -129,7 +199,7 @@ fn json_line(topic: &str, found: &Match<'_>) -> Result<String, Lookup> {
     let Match { partition, record, decoder, .. } = *found;
     let field = |part: &Part<'_>| if part.is_masked() { json!(part.text()) } else { as_json(part.raw) };
     let side = |side, bytes| {
-        if decoder.has_masks() { decoder.part(record, side).map(|part| field(&part)) } else { Ok(as_json(bytes)) }
+        if decoder.masks.is_empty() { Ok(as_json(bytes)) } else { decoder.part(record, side).map(|one| field(&one)) }
     };
     let headers = record.headers.iter().zip(decoder.headers(record));
     let headers = headers.map(|(raw, header)| json!({ "key": as_json(Some(raw.key)), "value": field(&header.value) }));
@@ -145,8 +215,8 @@ fn json_line(topic: &str, found: &Match<'_>) -> Result<String, Lookup> {
     Ok(format!("{line}\n"))
 }
 
-/// Returns a message with the texts that the page shows.
-fn csv_line(found: &Match<'_>) -> Result<String, Lookup> {
+/// Returns a message with the texts that the page shows, and true if a part of it could not be decoded.
+fn csv_line(found: &Match<'_>) -> Result<(String, bool), Lookup> {
     let Match { partition, record, decoder, .. } = *found;
     let (key, value) = (decoder.part(record, Side::Key)?, decoder.part(record, Side::Value)?);
     let header = |name: &str, value: &Part<'_>| match value.format {
@@ -154,14 +224,18 @@ fn csv_line(found: &Match<'_>) -> Result<String, Lookup> {
         _ => format!("{name}={}", value.text()),
     };
     let headers: Vec<String> = decoder.headers(record).map(|one| header(&one.name, &one.value)).collect();
+    let is_undecoded = [&key, &value].iter().any(|part| part.format == Format::Hex && part.failure.is_some());
     let [key, value, headers] = [&*key.text(), &value.text(), &headers.join("\n")].map(cell);
-    Ok(format!("{partition},{},{},{key},{value},{headers}\r\n", record.offset.0, timestamp(found).unwrap_or_default()))
+    let time = timestamp(found).unwrap_or_default();
+    Ok((format!("{partition},{},{time},{key},{value},{headers}\r\n", record.offset.0), is_undecoded))
 }
 
 /// Quotes a cell. A spreadsheet would run one that begins like a formula, unless an apostrophe comes first.
 fn cell(text: &str) -> String {
     let is_formula = text.starts_with(['\t', '\r']) || text.trim_start().starts_with(['=', '+', '-', '@']);
-    format!("\"{}{}\"", if is_formula { "'" } else { "" }, text.replace('"', "\"\""))
+    let is_number =
+        text.starts_with('-') && text.ends_with(|last: char| last.is_ascii_digit()) && text.parse::<f64>().is_ok();
+    format!("\"{}{}\"", if is_formula && !is_number { "'" } else { "" }, text.replace('"', "\"\""))
 }
 
 fn timestamp(found: &Match<'_>) -> Option<String> {
@@ -171,8 +245,6 @@ fn timestamp(found: &Match<'_>) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use ottla_client::{NewRecord, NewTopic, TransactionSettings, TransactionalProducer};
     use ottla_console_cluster::{Cluster, ClusterSettings, Connection, Visitor};
     use ottla_harness::ottla_broker::OttlaBroker;
@@ -217,10 +289,12 @@ mod tests {
         };
         let (path, visitor) = (["messages", "export"].map(str::to_owned), Visitor::of_console(String::new(), &cluster));
         let call = |uri| Call::new(&request(uri), &path, Arc::clone(&cluster), Arc::clone(&visitor)).unwrap();
-        let check = call("/?q=orders&as=jsonl&check=true");
-        let Err(refusal) = Box::pin(export(&check, Duration::ZERO)).await else { panic!("it was exported") };
+        let check = call("/?q=orders&as=jsonl");
+        let Err(refusal) = Box::pin(export(&check, Duration::ZERO, Arc::default())).await else {
+            panic!("it was exported")
+        };
         assert!(refusal.status == 409 && refusal.answer.contains("offset 4 of partition 0"), "{refusal:?}");
-        let export = answer(&call("/?q=orders&as=jsonl&places=0:0,0:1,0:2")).await;
+        let export = answer(&call("/?q=orders+offset:0-2&as=jsonl")).await;
         let search = answer(&post(&cluster, "messages/search", &json!({"line": "orders"}))).await;
         for text in [&export, &search] {
             let shown = ["was-aborted", "was-committed", "is-open"].map(|value| text.contains(value));
@@ -229,13 +303,13 @@ mod tests {
         assert!(search.contains("An open transaction hides"), "{search}");
 
         // The next transaction begins before the export looks again, and stays open.
-        let (mut plan, _, mut reader) = Box::pin(plan::prepare(&check, "orders", None, None)).await.unwrap();
+        let (mut plan, _, mut reader) =
+            Box::pin(plan::prepare(&check, Line::parse("orders").unwrap(), None, None)).await.unwrap();
         Box::pin(producer.commit()).await.unwrap();
         Box::pin(producer.send("orders", &[NewRecord::default()])).await.unwrap();
         assert_eq!(Box::pin(all_offsets(&mut plan, &mut reader, WAIT_MAX)).await.unwrap(), [(0, 0..6)]);
         Box::pin(producer.abort()).await.unwrap();
-        assert_eq!(answer(&check).await, "null");
-        assert_eq!(answer(&call("/?q=orders&as=jsonl")).await.lines().count(), 2);
+        assert_eq!(answer(&check).await.lines().count(), 2);
         cluster.close();
     }
 
@@ -243,6 +317,16 @@ mod tests {
     fn a_cell_is_never_a_formula() {
         let cells = ["=cmd|'/c calc'!A1", " @SUM(A1)", "\t1", "a,\"b\"\n"].map(cell);
         assert_eq!(cells, ["\"'=cmd|'/c calc'!A1\"", "\"' @SUM(A1)\"", "\"'\t1\"", "\"a,\"\"b\"\"\n\""]);
+    }
+
+    #[test]
+    fn only_a_whole_negative_number_goes_without_an_apostrophe() {
+        for text in ["-5", "-0.25", "-1.5e-3"] {
+            assert_eq!(cell(text), format!("\"{text}\""));
+        }
+        for text in ["-1+1", "-inf", "-NaN", "-E1", "-1e1*A1", "+420123", "-", "--5"] {
+            assert_eq!(cell(text), format!("\"'{text}\""));
+        }
     }
 
     #[test]

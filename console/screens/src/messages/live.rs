@@ -1,7 +1,7 @@
 //! The live tail: twice a second, a search through what was written since the last one, newest first.
 //!
 //! A round has a bound on its hits and its time. What it leaves is counted and never read, so neither memory nor the
-//! delay grows on a busy topic. Several topics share these bounds, but each has its own readers, rights and masks.
+//! delay grows on a busy topic. Several topics share the time, but each has its own readers, rights and masks.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -9,20 +9,21 @@ use std::time::Duration;
 
 use futures::stream;
 use ottla_advice::messages::describe_live;
-use ottla_client::{Edge, OffsetQuery};
 use ottla_console_cluster::{Call, Problem, Reply};
-use ottla_search::{Cursor, Format, LineError, Merge, Order, Ranges};
+use ottla_search::{ANY_TIME, Cursor, Format, Line, LineError, Merge, Order, Ranges};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::crew::Crew;
-use super::search::{self, Head, Query, Step};
+use super::plan;
+use super::reader::END;
+use super::search::{self, Head, Lead, Query, Step};
 use super::shown::Row;
-use super::{plan, slots};
+use super::slots::{self, Slot};
 
 const ROUND_GAP: Duration = Duration::from_millis(500);
 const ROUND_TIME_MAX: Duration = Duration::from_secs(2);
-/// The hits of a round. Nobody reads faster.
-const ROUND_HITS_MAX: usize = 50;
+/// The hits of a round. The page keeps as many rows, so a burst that fits into its list is shown whole.
+const ROUND_HITS_MAX: usize = 200;
 /// The lifetime of a stream. The page then goes on with its cursor, and its session is checked again.
 const LIFETIME: Duration = Duration::from_secs(300);
 
@@ -40,15 +41,11 @@ struct Tail {
     call: Call,
     plan: plan::Plan,
     crew: Crew<Row>,
-    /// The next offset of each partition that has answered.
-    positions: BTreeMap<i32, i64>,
+    /// Has the next offset of each partition that has answered. Its `offsets_done` are those that were skipped.
+    cursor: Cursor,
     /// The first round shows the newest of the older messages, and skipping the others is no loss.
     is_looking_back: bool,
-    /// The messages that could not be checked, and the offsets that were skipped.
-    unchecked: u64,
-    skipped: u64,
-    is_masked: bool,
-    _slot: slots::Slot,
+    _slot: Slot,
 }
 
 pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
@@ -56,14 +53,13 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     let mut tails = Vec::new();
     for (index, line) in split_by_topic(&query.line)?.into_iter().enumerate() {
         let cursor = query.cursor.as_deref().map(|all| all.split(',').nth(index).unwrap_or_default());
-        let cursor = cursor.map(plan::parse_cursor).transpose()?;
         let slot = slots::take_for_tail(call).await.map_err(|problem| match index {
             0 => problem,
             _ => problem.with_remedy("Each topic counts as one. Follow fewer topics, here or in your other tabs."),
         })?;
-        tails.push(Box::pin(Tail::open(call, &line, query.format, cursor.as_ref(), slot)).await?);
+        tails.push(Box::pin(Tail::open(call, &line, query.format, cursor, slot)).await?);
     }
-    let head = Some(Head::new(call, &tails[0].plan, tails.iter().any(|tail| tail.is_masked)));
+    let head = Some(Head::new(call, &tails[0].plan, tails.iter().any(|tail| tail.plan.is_masked)));
     let next_round = Instant::now();
     let following = Box::new(Following { tails, head, next_round, end: next_round + LIFETIME });
     Ok(Reply::lines(stream::unfold(following, |mut following| async move {
@@ -117,6 +113,8 @@ impl Following {
         }
         if 1 < topic_count {
             hits.sort_by_key(|row| Reverse(row.time));
+            let excess = hits.drain(ROUND_HITS_MAX.min(hits.len())..).count() as u64;
+            self.tails[0].skip(if self.head.is_none() { excess } else { 0 });
         }
         self.step(hits, problem)
     }
@@ -124,11 +122,13 @@ impl Following {
     fn step(&mut self, hits: Vec<Row>, problem: Option<Problem>) -> Step {
         let tails = &self.tails;
         let topics = Vec::from_iter(tails.iter().map(|tail| tail.plan.line.topic.as_str())).join(", ");
-        let skipped = tails.iter().map(|tail| tail.skipped).fold(0, u64::saturating_add);
-        let unchecked = tails.iter().map(|tail| tail.unchecked).fold(0, u64::saturating_add);
+        let skipped = tails.iter().map(|tail| tail.cursor.offsets_done).fold(0, u64::saturating_add);
+        let unchecked = tails.iter().map(|tail| tail.cursor.tally.unchecked).fold(0, u64::saturating_add);
         let (sentence, detail) = describe_live(&topics, tails[0].plan.line.is_filtered(), skipped, unchecked);
-        let cursor = Some(Vec::from_iter(tails.iter().map(Tail::cursor)).join(","));
-        Step { head: self.head.take(), hits, sentence, detail, cursor, problem, ..Step::default() }
+        let cursor = Some(Vec::from_iter(tails.iter().map(|tail| tail.cursor.to_string())).join(","));
+        let lead = |line: &Line| Lead { label: format!("Search all of {}", line.topic), line: line.to_string() };
+        let leads = tails.iter().filter(|_| 0 < skipped).map(|tail| lead(&tail.plan.line)).collect();
+        Step { head: self.head.take(), hits, sentence, detail, cursor, problem, leads, ..Step::default() }
     }
 }
 
@@ -137,66 +137,49 @@ impl Tail {
         call: &Call,
         line: &str,
         format: Option<Format>,
-        cursor: Option<&Cursor>,
-        slot: slots::Slot,
+        cursor: Option<&str>,
+        slot: Slot,
     ) -> Result<Tail, Problem> {
-        let (plan, filter, reader) = Box::pin(plan::prepare(call, line, format, cursor)).await?;
-        let is_masked = !reader.source.masks.is_empty();
+        // These terms would hide the messages that are still to come.
+        let line = Line { time: None, since: None, until: None, offsets: None, ..plan::parse_line(line)? };
+        let (is_looking_back, cursor) = (cursor.is_none(), cursor.map(plan::parse_cursor).transpose()?);
+        let (plan, filter, reader) = Box::pin(plan::prepare(call, line, format, cursor.as_ref())).await?;
         let crew = Crew::new(reader, search::rows(&plan, filter), Merge::new(Ranges::new(), Order::Newest, 0, None));
-        let ranges = cursor.map_or(&plan.ranges, |cursor| &cursor.remaining);
-        let positions = ranges.iter().map(|(partition, range)| (*partition, range.start)).collect();
-        Ok(Tail {
-            call: call.clone(),
-            plan,
-            crew,
-            positions,
-            is_looking_back: cursor.is_none(),
-            unchecked: cursor.map_or(0, |cursor| cursor.tally.unchecked),
-            skipped: cursor.map_or(0, |cursor| cursor.offsets_done),
-            is_masked,
-            _slot: slot,
-        })
+        let cursor =
+            cursor.unwrap_or(Cursor { remaining: plan.ranges.clone(), ..Cursor::new(plan.topic_id, ANY_TIME) });
+        Ok(Tail { call: call.clone(), plan, crew, cursor, is_looking_back, _slot: slot })
     }
 
     async fn round(&mut self, hits: &mut Vec<Row>, topic_count: usize) -> Result<(), Problem> {
-        let (mut reader, mut failures) = (self.crew.reader(), BTreeMap::new());
+        let (reader, mut failures) = (self.crew.reader(), BTreeMap::new());
         let (topic_id, count) = reader.describe().await?;
-        if topic_id != self.plan.topic_id {
-            (self.plan.topic_id, self.positions) = (topic_id, BTreeMap::new());
+        if topic_id != self.cursor.topic_id {
+            (self.cursor.topic_id, self.cursor.remaining) = (topic_id, Ranges::new());
         }
         let partitions = plan::partitions(&self.plan.line, count)?;
-        let ends = reader.locate(&partitions, OffsetQuery::Edge(Edge::End), &mut failures).await;
-        self.crew.take_back(reader);
-        let asked = self.plan.line.offsets.clone().unwrap_or(0..i64::MAX);
-        let range = |(partition, end): (&i32, &i64)| {
-            (*partition, self.positions.get(partition).copied().unwrap_or(0).max(asked.start)..asked.end.min(*end))
-        };
-        let ranges: Ranges = ends.iter().map(range).filter(|(_, range)| !range.is_empty()).collect();
+        let ends = reader.locate(&partitions, END, &mut failures).await;
+        let next = |partition| self.cursor.remaining.get(partition).map_or(0, |unread| unread.start);
+        let ranges = ends.iter().map(|(partition, end)| (*partition, next(partition)..*end));
+        let ranges: Ranges = ranges.filter(|(_, range)| !range.is_empty()).collect();
         if !ranges.is_empty() {
             let _slot = slots::take(&self.call).await?;
             let deadline = Instant::now() + ROUND_TIME_MAX / topic_count as u32;
-            self.crew.restart(Merge::new(ranges, Order::Newest, ROUND_HITS_MAX / topic_count, None));
+            self.crew.restart(Merge::new(ranges, Order::Newest, ROUND_HITS_MAX, None));
             while !self.crew.merge.is_over() && Instant::now() < deadline {
                 drop(timeout_at(deadline, self.crew.advance(hits)).await);
             }
-            if !self.is_looking_back {
-                self.skipped = self.skipped.saturating_add(plan::count(&self.crew.merge.remaining()));
-            }
-            self.unchecked = self.unchecked.saturating_add(self.crew.merge.tally().unchecked);
+            self.skip(if self.is_looking_back { 0 } else { plan::count(&self.crew.merge.remaining()) });
+            self.cursor.tally = self.cursor.tally + self.crew.merge.tally;
             failures.append(&mut self.crew.failures);
             self.crew.restart(Merge::new(Ranges::new(), Order::Newest, 0, None));
         }
         self.is_looking_back = false;
-        self.positions.extend(ends);
+        self.cursor.remaining.extend(ends.into_iter().map(|(partition, end)| (partition, end..i64::MAX)));
         failures.into_values().try_for_each(Err)
     }
 
-    fn cursor(&self) -> String {
-        let mut cursor = Cursor::new(self.plan.topic_id, self.plan.times.clone());
-        cursor.remaining = self.positions.iter().map(|(partition, next)| (*partition, *next..i64::MAX)).collect();
-        cursor.offsets_done = self.skipped;
-        cursor.tally.unchecked = self.unchecked;
-        cursor.to_string()
+    fn skip(&mut self, count: u64) {
+        self.cursor.offsets_done = self.cursor.offsets_done.saturating_add(count);
     }
 }
 

@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use ottla_client::{Edge, OffsetQuery};
 use ottla_console_cluster::{Call, Exact, Operation, Problem, Refusal, Reply, Time};
 use ottla_http::StatusCode;
 use ottla_records::TimestampType;
 use ottla_schema_log::subject;
-use ottla_search::{Filter, Format, Lookup, Match, Merge, Order, Ranges, SchemaId, Side};
+use ottla_search::{Filter, Format, HeaderPart, Lookup, Match, Merge, Order, Ranges, SchemaId, Side};
 use serde::Serialize;
 use serde::de::IntoDeserializer;
 use ts_rs::TS;
 
-use super::reader::{Job, Reader, Source};
+use super::reader::{END, Job, Reader, START, Source};
 use super::shown::{self, Piece, PieceSchema, Row};
 use super::slots;
 
@@ -51,16 +50,9 @@ struct Message {
     compression: &'static str,
     key: Piece,
     value: Piece,
-    headers: Vec<Header>,
+    headers: Vec<(String, Piece)>,
     /// The headers that are not listed.
     more_headers: usize,
-}
-
-#[derive(Debug, Serialize, TS)]
-#[ts(rename = "MessageHeader")]
-struct Header {
-    name: String,
-    value: Piece,
 }
 
 pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
@@ -76,11 +68,8 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
 /// Answers `bytes?topic=&partition=&offset=&part=key|value`.
 pub(super) async fn download(call: &Call) -> Result<Reply, Problem> {
     let (topic, part) = (call.required("topic")?, call.required("part")?);
-    let side = match part {
-        "key" => Side::Key,
-        "value" => Side::Value,
-        other => return Err(Problem::invalid("part", "must be key or value", other, "Correct the address.")),
-    };
+    let side = [Side::Key, Side::Value].into_iter().find(|side| side.name() == part);
+    let side = side.ok_or_else(|| Problem::invalid("part", "must be key or value", part, "Correct the address."))?;
     let missing = || Problem::invalid("partition", "must be given", "", "Add it to the address.");
     let (partition, offset) = place(call)?.ok_or_else(missing)?;
     let job = Job::new(Filter::all(), move |found| Ok(found.decoder.part(found.record, side)?.raw.map(<[u8]>::to_vec)));
@@ -161,8 +150,8 @@ pub(super) fn along<T>(partition: i32, offsets: Range<i64>, hits_max: usize) -> 
 /// Returns the offsets of those partitions that answer, unless none does.
 async fn logs(reader: &mut Reader, partitions: &[i32]) -> Result<Ranges, Problem> {
     let mut failures = BTreeMap::new();
-    let starts = reader.locate(partitions, OffsetQuery::Edge(Edge::Beginning), &mut failures).await;
-    let ends = reader.locate(partitions, OffsetQuery::Edge(Edge::End), &mut failures).await;
+    let starts = reader.locate(partitions, START, &mut failures).await;
+    let ends = reader.locate(partitions, END, &mut failures).await;
     let logs: Ranges = ends.into_iter().map(|(partition, end)| (partition, starts[&partition]..end)).collect();
     match failures.into_values().next() {
         Some(problem) if logs.values().all(Range::is_empty) => Err(problem),
@@ -194,9 +183,8 @@ impl Message {
     fn new(found: &Match<'_>, level: usize) -> Result<Message, Lookup> {
         let Match { partition, record, batch, decoder } = *found;
         let (attributes, (headers_max, header_bytes_max)) = (batch.header().attributes, HEADERS_MAX[level]);
-        let header = |header: ottla_search::HeaderPart<'_>| Header {
-            name: header.name[..header.name.floor_char_boundary(header_bytes_max)].to_owned(),
-            value: Piece::new(header.value, header_bytes_max),
+        let header = |HeaderPart { name, value }| {
+            (name[..name.floor_char_boundary(header_bytes_max)].to_owned(), Piece::new(value, header_bytes_max))
         };
         Ok(Message {
             partition,

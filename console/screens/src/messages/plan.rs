@@ -4,18 +4,19 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use ottla_client::{Edge, Isolation, OffsetQuery, Timestamp, partition_for_key};
+use ottla_client::{Isolation, OffsetQuery, Timestamp, partition_for_key};
 use ottla_console_cluster::{Call, Operation, Operations, Problem, Refusal, Zone, now};
 use ottla_http::StatusCode;
-use ottla_search::{ANY_TIME, Cursor, Extent, Filter, Format, Line, LineError, Ranges, plan_offsets};
+use ottla_search::{ANY_TIME, Cursor, Filter, Format, Line, LineError, Ranges, plan_offsets};
 use tokio::time::{Instant, sleep};
 
-use super::reader::{Reader, Source};
+use super::reader::{END, Reader, START, Source};
 
 /// The pause between looks at open transactions. Each look repeats the lookups by time, which read from the disk.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The reading that a line asks for.
+#[derive(Default)]
 pub(super) struct Plan {
     pub(super) line: Line,
     pub(super) times: Range<i64>,
@@ -32,16 +33,16 @@ pub(super) struct Plan {
     /// The partition to which Java's producers send the wanted key.
     pub(super) preferred: Option<i32>,
     pub(super) operations: Operations,
+    pub(super) is_masked: bool,
 }
 
 /// Plans a search, or its continuation. Also returns its filter, and a reader that is connected.
 pub(super) async fn prepare(
     call: &Call,
-    text: &str,
+    line: Line,
     format: Option<Format>,
     cursor: Option<&Cursor>,
 ) -> Result<(Plan, Filter, Reader), Problem> {
-    let line = Line::parse(text).map_err(|error| refused(&error))?;
     let times = cursor.map_or_else(|| times(&line, &call.zone), |cursor| Ok(cursor.times.clone()))?;
     let filter = Filter::new(&line, times.clone()).map_err(|error| refused(&error))?;
     let mut source = Source::new(call, &line.topic);
@@ -60,24 +61,16 @@ pub(super) async fn prepare(
     }
     let partitions = partitions(&line, count)?;
     let preferred = line.key.as_ref().filter(|_| 0 < count).map(|key| partition_for_key(key.as_bytes(), count));
-    let (ranges, mut failures) = Default::default();
+    let is_masked = !source.masks.is_empty();
+    let mut plan = Plan { line, times, topic_id, preferred, operations, is_masked, ..Plan::default() };
     // These come first, so that only an open transaction can keep the committed end below them.
-    let written =
-        reader.locate_at(Isolation::ReadUncommitted, &partitions, OffsetQuery::Edge(Edge::End), &mut failures).await;
-    let mut plan = Plan {
-        line,
-        times,
-        topic_id,
-        ranges,
-        later: 0,
-        written,
-        open_transaction: None,
-        failures,
-        preferred,
-        operations,
-    };
+    plan.written = reader.locate(&partitions, (END.0, Isolation::ReadUncommitted), &mut plan.failures).await;
     plan.locate(&mut reader).await;
     Ok((plan, filter, reader))
+}
+
+pub(super) fn parse_line(text: &str) -> Result<Line, Problem> {
+    Line::parse(text).map_err(|error| refused(&error))
 }
 
 pub(super) fn parse_cursor(text: &str) -> Result<Cursor, Problem> {
@@ -125,12 +118,12 @@ impl Plan {
     async fn locate(&mut self, reader: &mut Reader) {
         (self.later, self.open_transaction) = (0, None);
         let (partitions, failures) = (&Vec::from_iter(self.written.keys().copied()), &mut self.failures);
-        let starts = reader.locate(partitions, OffsetQuery::Edge(Edge::Beginning), failures).await;
-        let ends = reader.locate(partitions, OffsetQuery::Edge(Edge::End), failures).await;
+        let starts = reader.locate(partitions, START, failures).await;
+        let ends = reader.locate(partitions, END, failures).await;
         let mut bounds = [None, None];
         for (bound, time) in bounds.iter_mut().zip([self.times.start, self.times.end]) {
             if time != ANY_TIME.start && time != ANY_TIME.end {
-                *bound = Some(reader.locate(partitions, OffsetQuery::Time(Timestamp(time)), failures).await);
+                *bound = Some(reader.locate(partitions, (OffsetQuery::Time(Timestamp(time)), END.1), failures).await);
             }
         }
         for partition in partitions.iter().filter(|partition| !failures.contains_key(partition)) {
@@ -138,7 +131,7 @@ impl Plan {
             // The offset for a time after the last message is -1.
             let at = |found: &BTreeMap<i32, i64>| Some(found[partition]).filter(|at| 0 <= *at).unwrap_or(log.end);
             let times = bounds[0].as_ref().map_or(log.start, at)..bounds[1].as_ref().map_or(log.end, at);
-            let (range, later) = plan_offsets(&self.line, &Extent { log, times });
+            let (range, later) = plan_offsets(&self.line, log, times);
             if ends[partition] <= range.end && ends[partition] < self.written[partition] {
                 self.open_transaction.get_or_insert((*partition, ends[partition]));
             }
@@ -159,10 +152,8 @@ fn times(line: &Line, zone: &Zone) -> Result<Range<i64>, Problem> {
     let times = starts.max().unwrap_or(ANY_TIME.start)..ends.min().unwrap_or(ANY_TIME.end);
     if times.is_empty() {
         let [from, until] = [times.start, times.end].map(|time| zone.show(Timestamp(time)));
-        return Err(refused(&LineError {
-            term: "time",
-            rule: format!("must end after it begins; got {from} to {until}"),
-        }));
+        let rule = format!("must end after it begins; got {from} to {until}");
+        return Err(refused(&LineError { term: "time", rule }));
     }
     Ok(times)
 }

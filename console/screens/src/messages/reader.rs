@@ -27,7 +27,10 @@ const RETRY_MAX: Duration = Duration::from_secs(3);
 /// The fetches in a row that may return nothing, as they do under a quota.
 const EMPTY_FETCHES_MAX: usize = 20;
 /// The wait for a schema. Its messages are then shown as bytes.
-const SCHEMA_WAIT: Duration = Duration::from_secs(3);
+pub(super) const SCHEMA_WAIT: Duration = Duration::from_secs(3);
+
+pub(super) const START: (OffsetQuery, Isolation) = (OffsetQuery::Edge(Edge::Beginning), Isolation::ReadCommitted);
+pub(super) const END: (OffsetQuery, Isolation) = (OffsetQuery::Edge(Edge::End), Isolation::ReadCommitted);
 
 /// The secret of hashed masks. Hashes change when the console restarts.
 static SECRET: LazyLock<[u8; 32]> = LazyLock::new(|| {
@@ -43,7 +46,6 @@ pub(super) struct Source {
     pub(super) masks: Masks,
     pub(super) format: Option<Format>,
     pub(super) registry: Option<Arc<Registry>>,
-    connection: Connection,
     call: Arc<Call>,
 }
 
@@ -51,7 +53,7 @@ pub(super) struct Source {
 pub(super) struct Job<T> {
     filter: Arc<Filter>,
     keep: Arc<Keep<T>>,
-    /// See [`Scan::weighing`].
+    /// See [`Scan::new`].
     pub(super) weigh: fn(&T) -> usize,
 }
 
@@ -65,6 +67,8 @@ pub(super) struct Reader {
     tools: Option<Box<(Decoder, Decompressor)>>,
     /// The registry has not answered, and is not asked again.
     pub(super) registry_failure: Option<String>,
+    /// True if offsets were deleted before they could be read.
+    pub(super) has_missed_offsets: bool,
 }
 
 /// Tells a scan on another thread that nobody waits for it.
@@ -78,14 +82,14 @@ impl Source {
             masks: Masks::of_topic(&call.cluster.settings().masks, topic, &*SECRET),
             format: None,
             registry: call.cluster.services().registry,
-            connection: call.visitor.connection(),
             call: Arc::new(call.clone()),
         }
     }
 
     pub(super) fn reader(&self) -> Reader {
-        let relay = Relay::new(&self.connection.bootstrap, self.connection.settings.clone());
-        Reader { source: self.clone(), relay, tools: None, registry_failure: None }
+        let Connection { bootstrap, settings } = self.call.visitor.connection();
+        let relay = Relay::new(&bootstrap, settings);
+        Reader { source: self.clone(), relay, tools: None, registry_failure: None, has_missed_offsets: false }
     }
 }
 
@@ -123,18 +127,7 @@ impl Reader {
     pub(super) async fn locate(
         &mut self,
         partitions: &[i32],
-        query: OffsetQuery,
-        failures: &mut BTreeMap<i32, Problem>,
-    ) -> BTreeMap<i32, i64> {
-        self.locate_at(Isolation::ReadCommitted, partitions, query, failures).await
-    }
-
-    /// Like [`Reader::locate`], at any isolation level.
-    pub(super) async fn locate_at(
-        &mut self,
-        isolation: Isolation,
-        partitions: &[i32],
-        query: OffsetQuery,
+        (query, isolation): (OffsetQuery, Isolation),
         failures: &mut BTreeMap<i32, Problem>,
     ) -> BTreeMap<i32, i64> {
         let open = partitions.iter().filter(|partition| !failures.contains_key(partition));
@@ -151,7 +144,7 @@ impl Reader {
             }
             let Some(error) = failure else { return found };
             if !error.is_retriable() || deadline <= Instant::now() {
-                failures.extend(wanted.keys().map(|(_, partition)| (*partition, self.problem(*partition, &error))));
+                failures.extend(wanted.keys().map(|(_, one)| (*one, Problem::of_client(self.attempt(*one), &error))));
                 return found;
             }
             self.find_leaders(&mut backoff).await;
@@ -160,25 +153,27 @@ impl Reader {
 
     /// Reads a window to its end.
     pub(super) async fn read<T: Send + 'static>(&mut self, window: Window, job: &Job<T>) -> Result<Scan<T>, Problem> {
-        let (partition, mut scan, mut empty_fetches) = (window.partition, Scan::new(window).weighing(job.weigh), 0);
+        let (partition, mut scan, mut empty_fetches) = (window.partition, Scan::new(window, job.weigh), 0);
         let mut backoff = Backoff::new();
         while let Some((offset, bytes_max)) = scan.wanted() {
             match self.fetch(partition, offset, bytes_max).await {
                 Ok(fetched) => {
                     let is_at_end = fetched.end.is_some_and(|end| end <= offset);
-                    scan = self.feed(scan, fetched, job).await.map_err(|error| self.problem(partition, &error))?;
+                    scan = self.feed(scan, fetched, job).await.tried(self.attempt(partition))?;
                     // The log has become shorter than the window.
+                    self.has_missed_offsets |= is_at_end;
                     scan.skip_to(if is_at_end { Offset(i64::MAX) } else { offset });
                 }
                 // Retention has deleted the offset meanwhile, or it lies beyond the end.
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
+                    self.has_missed_offsets = true;
                     let mut failures = BTreeMap::new();
-                    let starts = self.locate(&[partition], OffsetQuery::Edge(Edge::Beginning), &mut failures).await;
+                    let starts = self.locate(&[partition], START, &mut failures).await;
                     failures.into_values().try_for_each(Err)?;
                     let start = starts.get(&partition).filter(|start| offset.0 < **start);
                     scan.skip_to(Offset(start.copied().unwrap_or(i64::MAX)));
                 }
-                Err(error) => return Err(self.problem(partition, &error)),
+                Err(error) => return Err(error).tried(self.attempt(partition)),
             }
             empty_fetches = if scan.wanted().is_some_and(|(next, _)| next == offset) { empty_fetches + 1 } else { 0 };
             if EMPTY_FETCHES_MAX < empty_fetches {
@@ -316,10 +311,6 @@ impl Reader {
         if let Err(error) = self.relay.refresh(&[&self.source.topic]).await {
             tracing::debug!(%error, "cannot look up leaders");
         }
-    }
-
-    fn problem(&self, partition: i32, error: &ClientError) -> Problem {
-        Problem::of_client(self.attempt(partition), error)
     }
 
     fn attempt(&self, partition: i32) -> String {

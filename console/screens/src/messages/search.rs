@@ -1,13 +1,14 @@
 //! A search, answered as a stream of steps. Each step has the new hits and the cursor after them, so that a search can
 //! go on from wherever it was stopped. When the browser leaves, the stream is dropped, and its readers with it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::stream;
 use ottla_advice::messages::{SearchEnd, SearchFacts, describe_search};
 use ottla_client::Timestamp;
 use ottla_console_cluster::{Call, Exact, Operation, Problem, Refusal, Reply, Time};
-use ottla_search::{ANY_TIME, Cursor, Filter, Format, Line, Merge, Order};
+use ottla_search::{ANY_TIME, Cursor, Filter, Format, Line, Merge, Order, Term};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 use ts_rs::TS;
@@ -65,7 +66,6 @@ pub(super) struct Step {
 #[serde(rename_all = "camelCase")]
 #[ts(rename = "SearchHead")]
 pub(super) struct Head {
-    topic: String,
     terms: Vec<Term>,
     /// The texts that are searched for.
     texts: Vec<String>,
@@ -75,19 +75,11 @@ pub(super) struct Head {
     send_refusal: Option<Refusal>,
 }
 
-/// A term in words, and the CEL that it stands for.
-#[derive(Debug, Serialize, TS)]
-#[ts(rename = "SearchTerm")]
-struct Term {
-    label: String,
-    cel: String,
-}
-
 #[derive(Debug, Serialize, TS)]
 #[ts(rename = "SearchLead")]
 pub(super) struct Lead {
-    label: &'static str,
-    line: String,
+    pub(super) label: String,
+    pub(super) line: String,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, TS)]
@@ -119,11 +111,12 @@ pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     let query: Query = call.json()?;
     let cursor = query.cursor.as_deref().map(plan::parse_cursor).transpose()?;
     let slot = slots::take(call).await?;
-    let (mut plan, filter, reader) = Box::pin(plan::prepare(call, &query.line, query.format, cursor.as_ref())).await?;
+    let line = plan::parse_line(&query.line)?;
+    let (mut plan, filter, reader) = Box::pin(plan::prepare(call, line, query.format, cursor.as_ref())).await?;
     if let Some(cursor) = &cursor {
         plan.continue_with(&cursor.remaining);
     }
-    let head = Some(Head::new(call, &plan, !reader.source.masks.is_empty()));
+    let head = Some(Head::new(call, &plan, plan.is_masked));
     let Line { order, limits, .. } = plan.line;
     let merge = Merge::new(plan.ranges.clone(), order, limits.hits_max, plan.preferred);
     let crew = Crew::new(reader, rows(&plan, filter), merge);
@@ -146,21 +139,16 @@ pub(super) fn rows(plan: &Plan, filter: Filter) -> Job<Row> {
 
 impl Head {
     pub(super) fn new(call: &Call, plan: &Plan, is_masked: bool) -> Head {
-        let (Plan { line, times, .. }, show) = (plan, |time| call.zone.show(Timestamp(time)));
-        let (from, until) = (format!("timestamp >= {}", times.start), format!("timestamp < {}", times.end));
-        let time = match (times.start == ANY_TIME.start, times.end == ANY_TIME.end) {
-            (true, true) => None,
-            (false, true) => Some((format!("since {}", show(times.start)), from)),
-            (true, false) => Some((format!("before {}", show(times.end)), until)),
-            (false, false) => {
-                Some((format!("{} to {}", show(times.start), show(times.end)), format!("{from} && {until}")))
-            }
-        };
-        let terms = time.into_iter().chain(line.terms().into_iter().map(|term| (term.label, term.cel)));
+        let Plan { line, times, .. } = plan;
+        let bounds = [("since", ">=", times.start), ("until", "<", times.end)].into_iter();
+        let bounds =
+            bounds.filter(|(.., time)| ![ANY_TIME.start, ANY_TIME.end].contains(time)).map(|(word, sign, time)| Term {
+                label: format!("{word} {}", call.zone.show(Timestamp(time))),
+                cel: format!("timestamp {sign} {time}"),
+            });
         let write = || Refusal::of_right(plan.operations, Operation::Write, &format!("topic {}", line.topic));
         Head {
-            topic: line.topic.clone(),
-            terms: terms.map(|(label, cel)| Term { label, cel }).collect(),
+            terms: bounds.chain(line.terms()).collect(),
             texts: line.texts.clone(),
             is_masked,
             is_oldest_first: line.order == Order::Oldest,
@@ -173,7 +161,7 @@ impl Search {
     async fn advance(&mut self) -> Step {
         let (mut hits, until) = (Vec::new(), self.deadline.min(Instant::now() + STEP_GAP));
         let bytes_max = self.plan.line.limits.bytes_max;
-        while !self.crew.merge.is_over() && self.crew.merge.bytes() < bytes_max && Instant::now() < until {
+        while !self.crew.merge.is_over() && self.crew.merge.bytes < bytes_max && Instant::now() < until {
             let is_late = timeout_at(until, self.crew.advance(&mut hits)).await.is_err();
             if is_late || (self.found == 0 && !hits.is_empty()) {
                 break;
@@ -198,7 +186,7 @@ impl Search {
             SearchEnd::Enough => State::Enough,
             SearchEnd::Bytes(_) | SearchEnd::Seconds(_) | SearchEnd::Unreadable(_) => State::Stopped,
         };
-        let (found, tally) = (before.found.saturating_add(self.found), before.tally + crew.merge.tally());
+        let (found, tally) = (before.found.saturating_add(self.found), before.tally + crew.merge.tally);
         let (sentence, detail) = describe_search(&SearchFacts {
             topic: plan.line.topic.clone(),
             is_filtered: plan.line.is_filtered(),
@@ -219,10 +207,10 @@ impl Search {
             sentence,
             detail,
             share,
-            bytes: crew.merge.bytes().into(),
+            bytes: crew.merge.bytes.into(),
             reached: crew.merge.reached().filter(|time| 0 <= time.0).map(Time::from),
             cursor: (state != State::Complete).then(|| cursor.to_string()),
-            unchecked: crew.merge.first_failure().map(str::to_owned),
+            unchecked: crew.merge.first_failure.clone(),
             problem: plan.failures.values().chain(crew.failures.values()).next().cloned(),
             leads: if state == State::Complete { leads(plan, found) } else { Vec::new() },
             head: self.head.take(),
@@ -235,11 +223,9 @@ impl Search {
         if merge.has_enough() {
             SearchEnd::Enough
         } else if merge.is_over() {
-            let mut partitions: Vec<i32> =
-                self.plan.failures.keys().chain(self.crew.failures.keys()).copied().collect();
-            partitions.sort_unstable();
-            SearchEnd::Unreadable(partitions)
-        } else if limits.bytes_max <= merge.bytes() {
+            let partitions = BTreeSet::from_iter(self.plan.failures.keys().chain(self.crew.failures.keys()));
+            SearchEnd::Unreadable(partitions.into_iter().copied().collect())
+        } else if limits.bytes_max <= merge.bytes {
             SearchEnd::Bytes(limits.bytes_max)
         } else if self.deadline <= Instant::now() {
             SearchEnd::Seconds(limits.seconds_max)
@@ -264,5 +250,8 @@ fn leads(plan: &Plan, found: u64) -> Vec<Lead> {
         ),
         ("Include late messages", (0 < plan.later).then(|| Line { includes_late: true, ..plan.line.clone() })),
     ];
-    lines.into_iter().filter_map(|(label, line)| Some(Lead { label, line: line?.to_string() })).collect()
+    lines
+        .into_iter()
+        .filter_map(|(label, line)| Some(Lead { label: label.to_owned(), line: line?.to_string() }))
+        .collect()
 }

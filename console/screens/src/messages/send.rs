@@ -15,12 +15,13 @@ use ottla_console_cluster::{
 use ottla_http::StatusCode;
 use ottla_schema_log::framing::read_message_indexes;
 use ottla_search::{Filter, Format, Framing, Match, Side, encode, encode_with_schema};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::time::timeout;
 use ts_rs::TS;
 
 use super::export::as_json;
-use super::reader::{Job, Reader, Source};
+use super::reader::{Job, Reader, SCHEMA_WAIT, Source};
 use super::{open, slots};
 
 /// How long a send is retried. The visitor waits for it.
@@ -42,17 +43,10 @@ pub(super) struct Draft {
 
 #[derive(Deserialize, TS)]
 struct DraftPart {
-    /// `avro`, `protobuf` and `json-schema` all stand for "with a schema".
-    format: Format,
+    /// `avro`, `protobuf` and `json-schema` all stand for "with a schema". `null` stands for the topic's schema if it has one,
+    /// and otherwise for text. An empty key is then no key.
+    format: Option<Format>,
     text: String,
-}
-
-/// The details of both steps.
-#[derive(Serialize, TS)]
-#[ts(rename = "SentMessage")]
-pub(super) struct Checked {
-    /// The partition and the offset, once it is written.
-    place: Option<(i32, Exact)>,
 }
 
 /// The bytes that name a schema, and the Protobuf message.
@@ -65,35 +59,32 @@ struct Naming {
     type_name: Option<String>,
 }
 
+/// The details of the outcome are the place of the new message, such as `3:4711`.
 pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     let action: Action<Draft> = call.json()?;
     let (draft, mut reader) = (&action.input, Source::new(call, &action.input.topic).reader());
-    let (_, count) = reader.describe().await?;
+    let (topic_id, count) = reader.describe().await?;
     let operations = call.visitor.topic_operations(&draft.topic).await?;
     let preview = preview(call, format!("Send a message to {}", draft.topic), &draft.topic, operations).await?;
     if !operations.contains(Operation::Write) {
         // The topic's schemas are only consulted for those who may write to it.
-        return action.is_cleared(&preview).map(|_| preview.reply(Checked { place: None }));
+        return action.is_cleared(&preview).map(|_| preview.reply(()));
     }
-    let (record, schemas) = slots::glance(call, Box::pin(build(draft, &mut reader, count))).await?;
-    let mut preview = preview.command(produce_command(&draft.topic, &record));
-    for (side, id) in schemas {
-        let name = if id == 0 { "its schema".to_owned() } else { format!("schema {id}") };
-        preview = preview.consequence(Severity::Note, format!("The {side} fits {name}."));
-    }
-    if record.value.is_none() {
-        preview = preview.consequence(Severity::Look, "It has no value. In a compacted topic, that deletes its key.");
-    }
+    let (record, notes) = slots::glance(call, Box::pin(build(draft, &mut reader, count))).await?;
+    let preview = preview.command(produce_command(&draft.topic, &record)).stands_on((topic_id, count));
+    let preview = notes.into_iter().fold(preview, |preview, (severity, text)| preview.consequence(severity, text));
+    let records = [record];
+    let preview = Box::pin(with_compaction(call, preview, (&draft.topic, count), &records)).await?;
     if !action.is_cleared(&preview)? {
-        return Ok(preview.reply(Checked { place: None }));
+        return Ok(preview.reply(()));
     }
-    let Written { partition, offset } = Box::pin(produce(call, &draft.topic, &[record])).await?[0];
+    let Written { partition, offset } = Box::pin(produce(call, &draft.topic, &records)).await?[0];
     let at = offset.map_or(String::new(), |offset| format!(", offset {}", offset.0));
     let what = format!("Sent a message to topic {}, partition {partition}{at}.", draft.topic);
     let change =
         Change::new(Subject::Topic(draft.topic.clone()), &what).irreversible("A message cannot be taken back.");
     call.cluster.journal().record(call.visitor.principal(), change).await;
-    Ok(preview.done(what, Checked { place: offset.map(|offset| (partition, offset.into())) }))
+    Ok(preview.done(what, offset.map(|offset| format!("{partition}:{}", offset.0))))
 }
 
 /// Begins the preview of writing to a topic: the right, and who will read it.
@@ -118,6 +109,40 @@ pub(super) async fn preview(
     Ok(preview.consequence(Severity::Note, text))
 }
 
+/// Adds what compaction does to the records that lack a key or a value.
+pub(super) async fn with_compaction(
+    call: &Call,
+    mut preview: Preview,
+    (topic, partition_count): (&str, usize),
+    records: &[NewRecord],
+) -> Result<Preview, Problem> {
+    let policy = call.visitor.admin().await?.topic_values(&[topic], "cleanup.policy").await.unwrap_or_default();
+    let is_compacted = policy.get(topic).map(|policy| policy.contains("compact"));
+    let tombstones = Vec::from_iter(records.iter().filter(|one| one.value.is_none()));
+    if !tombstones.is_empty() {
+        let subject =
+            if records.len() == 1 { "It has".to_owned() } else { format!("{} of them have", tombstones.len()) };
+        let text = format!("{subject} no value. In a compacted topic, such a message deletes its key.");
+        preview = preview.consequence(Severity::Look, text);
+    }
+    let lacks_key = records.iter().any(|one| one.key.is_none());
+    let is_hashed = 1 < partition_count && tombstones.iter().any(|one| one.key.is_some() && one.partition.is_none());
+    Ok(match is_compacted {
+        Some(true) if lacks_key => preview.refused(
+            format!("Topic {topic} is compacted, so each message needs a key."),
+            "Send only messages with a key, or choose another topic.",
+        ),
+        Some(true) | None if is_hashed => preview.refused(
+            format!("The console does not know which partitions of {topic} hold the keys of the tombstones."),
+            "Run the command instead, which finds the keys.",
+        ),
+        None if lacks_key => {
+            preview.consequence(Severity::Note, "If the topic is compacted, each message needs a key.")
+        }
+        _ => preview,
+    })
+}
+
 /// Writes records as the visitor.
 pub(super) async fn produce(call: &Call, topic: &str, records: &[NewRecord]) -> Result<Vec<Written>, Problem> {
     let Connection { bootstrap, settings: connection } = call.visitor.connection();
@@ -133,13 +158,13 @@ pub(super) async fn produce(call: &Call, topic: &str, records: &[NewRecord]) -> 
     })
 }
 
-/// Returns the record, and the ids of the schemas that it fits.
+/// Returns the record, and the sentences about its key and its value.
 async fn build(
     draft: &Draft,
     reader: &mut Reader,
     count: usize,
-) -> Result<(NewRecord, Vec<(&'static str, i64)>), Problem> {
-    let (mut record, mut schemas) = (NewRecord::default(), Vec::new());
+) -> Result<(NewRecord, Vec<(Severity, String)>), Problem> {
+    let (mut record, mut notes) = (NewRecord::default(), Vec::new());
     if !draft.partition.trim().is_empty() {
         let number = draft.partition.trim().parse().ok().filter(|number| (0..count as i32).contains(number));
         let rule = format!("must be a number below {count}");
@@ -147,31 +172,51 @@ async fn build(
         record.partition = Some(number.ok_or_else(invalid)?);
     }
     for (index, (name, value)) in draft.headers.iter().enumerate() {
-        let value = encode(&value.text, value.format).map_err(|rule| unfit(&format!("header {index}"), &rule))?;
+        let value = encode(&value.text, value.format.unwrap_or(Format::Text));
+        let value = value.map_err(|rule| unfit(&format!("header {index}"), &rule))?;
         record.headers.push(Header { name: name.clone().into(), value });
     }
     for (side, part, bytes) in
         [(Side::Key, &draft.key, &mut record.key), (Side::Value, &draft.value, &mut record.value)]
     {
-        let field = side.name();
-        if ![Format::Avro, Format::Protobuf, Format::JsonSchema].contains(&part.format) {
-            *bytes = encode(&part.text, part.format).map_err(|rule| unfit(field, &rule))?;
+        let (field, subject) = (side.name(), side.subject(&draft.topic));
+        if part.format.map_or(side == Side::Key && part.text.is_empty(), |format| format == Format::Null) {
             continue;
         }
-        let (schema, mut naming) = find_schema(draft, reader, side).await?;
-        schemas.push((field, schema.id));
+        let plain = part.format.filter(|format| ![Format::Avro, Format::Protobuf, Format::JsonSchema].contains(format));
+        let (schema, mut naming) = match (find_schema(draft, reader, side, plain.is_none()).await, plain) {
+            (Ok(Some(found)), None) => found,
+            (Err(problem), None) => return Err(problem),
+            (Ok(None), None) if part.format.is_some() => {
+                return Err(unfit(field, &format!("needs a schema, but the console knows no subject {subject}")));
+            }
+            (found, _) => {
+                *bytes = encode(&part.text, plain.unwrap_or(Format::Text)).map_err(|rule| unfit(field, &rule))?;
+                let warning = match found {
+                    Ok(None) => part.text.is_empty().then(|| format!("The {field} is empty.")),
+                    Ok(_) => Some(format!(
+                        "The {field} ignores the schema of subject {subject}, so consumers may fail on it."
+                    )),
+                    Err(_) => Some(format!("The registry does not say whether the {field} needs a schema.")),
+                };
+                notes.extend(warning.map(|text| (Severity::Look, text)));
+                continue;
+            }
+        };
+        let name = if schema.id == 0 { "its schema".to_owned() } else { format!("schema {}", schema.id) };
+        notes.push((Severity::Note, format!("The {field} fits {name}.")));
         // Readers would prefer a header of the form to the id with which the data is written.
         record.headers.retain(|header| side.id_header(&header.name).is_none());
         record.headers.extend(naming.header.take());
         let text = part.text.clone();
         let encoding = tokio::task::spawn_blocking(move || naming.encode(&text, side, &schema));
-        *bytes =
-            Some(encoding.await.unwrap_or_else(|error| Err(error.to_string())).map_err(|rule| unfit(field, &rule))?);
+        let misfit = |rule: String| unfit(field, &format!("must be JSON that fits {name}: {rule}"));
+        *bytes = Some(encoding.await.unwrap_or_else(|error| Err(error.to_string())).map_err(misfit)?);
     }
     if record.partition.is_none() && 1 < count {
         record.partition = partition_of_key(draft, reader, &record).await?;
     }
-    Ok((record, schemas))
+    Ok((record, notes))
 }
 
 /// Returns the original's partition for a record with its key. Producers hash keys in different ways, so a tombstone
@@ -192,27 +237,32 @@ async fn partition_of_key(draft: &Draft, reader: &mut Reader, record: &NewRecord
     Ok(None)
 }
 
-async fn find_schema(draft: &Draft, reader: &mut Reader, side: Side) -> Result<(Arc<Resolved>, Naming), Problem> {
+/// Returns the schema of the original if it `is_preferred`, or else the newest of the topic.
+async fn find_schema(
+    draft: &Draft,
+    reader: &mut Reader,
+    side: Side,
+    is_preferred: bool,
+) -> Result<Option<(Arc<Resolved>, Naming)>, Problem> {
     let field = side.name();
     let job = Job::new(Filter::all(), move |found| {
         let part = found.decoder.part(found.record, side)?;
         Ok(part.schema.zip(Naming::of(found, side, part.type_name)))
     });
-    if let Some((partition, offset)) = draft.like
+    if let Some((partition, offset)) = draft.like.filter(|_| is_preferred)
         && let Some((lookup, naming)) = open::read_exactly(reader, (partition, offset.0), &job).await?
     {
         let missing = |reason| unfit(field, &format!("needs schema {}, but {reason}", lookup.id));
-        return Ok((reader.schema(lookup).await.map_err(missing)?, naming));
+        return Ok(Some((reader.schema(lookup).await.map_err(missing)?, naming)));
     }
-    let registry = reader.source.registry.as_ref();
-    let registry = registry.ok_or_else(|| unfit(field, "needs a schema, but the console knows no registry"))?;
-    let subject = side.subject(&draft.topic);
-    let latest =
-        Box::pin(registry.latest(&subject)).await.map_err(|error| unfit(field, &format!("needs a schema: {error}")))?;
-    let schema =
-        latest.ok_or_else(|| unfit(field, &format!("needs a schema, but the registry has no subject {subject}")))?;
-    let prefix = [&[0], &(schema.id as i32).to_be_bytes()[..]].concat();
-    Ok((schema, Naming { prefix, ..Naming::default() }))
+    let Some(registry) = &reader.source.registry else { return Ok(None) };
+    let unknown = |reason: &str| unfit(field, &format!("may need a schema, but the registry {reason}"));
+    let latest = timeout(SCHEMA_WAIT, Box::pin(registry.latest(&side.subject(&draft.topic)))).await;
+    let latest = latest.map_err(|_| unknown("has not answered in time"))?;
+    Ok(latest.map_err(|error| unknown(&format!("has failed: {error}")))?.map(|schema| {
+        let prefix = [&[0], &(schema.id as i32).to_be_bytes()[..]].concat();
+        (schema, Naming { prefix, ..Naming::default() })
+    }))
 }
 
 impl Naming {

@@ -51,9 +51,7 @@ struct Pool {
 }
 
 /// The right to run one search or tail, until it is dropped.
-pub(super) struct Slot {
-    _permits: [OwnedSemaphorePermit; 3],
-}
+pub(super) type Slot = [OwnedSemaphorePermit; 3];
 
 impl Default for Slots {
     fn default() -> Slots {
@@ -74,15 +72,8 @@ impl Memory {
 impl Pool {
     fn new(name: &'static str, all_max: usize, of_user_max: usize, memory: &Memory) -> Pool {
         let of_user_max = of_user_max.min(memory.slots.div_ceil(2));
-        let memory = Arc::clone(&memory.free);
-        Pool {
-            name,
-            all_max,
-            of_user_max,
-            shared: Arc::new(Semaphore::new(all_max)),
-            memory,
-            of_users: Mutex::default(),
-        }
+        let (shared, memory) = (Arc::new(Semaphore::new(all_max)), Arc::clone(&memory.free));
+        Pool { name, all_max, of_user_max, shared, memory, of_users: Mutex::default() }
     }
 
     fn of_user(&self, principal: &str) -> Arc<Semaphore> {
@@ -107,7 +98,7 @@ impl Pool {
         let answer = format!("The console has no memory for more {}.", self.name);
         let remedy = "Try again in a minute, or raise the console's memory limit.";
         let memory = acquire(Arc::clone(&self.memory), answer, remedy).await?;
-        Ok(Slot { _permits: [own, shared, memory] })
+        Ok([own, shared, memory])
     }
 }
 

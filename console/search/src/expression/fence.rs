@@ -21,6 +21,7 @@ const PATTERN_BYTES_MAX: usize = 16 << 10;
 pub(super) const WALK: &str = "@walk";
 pub(super) const MATCHES: &str = "@matches";
 pub(super) const NUMBER: &str = "@number";
+pub(super) const FIELDS: &str = "@fields";
 
 pub(super) const NUMBERS: [&str; 4] = ["partition", "offset", "timestamp", "size"];
 const PARTS: [&str; 4] = ["key", "value", "text", "headers"];
@@ -61,6 +62,11 @@ impl Fence {
         match &mut node.expr {
             Expr::Literal(_) => Ok(()),
             Expr::Ident(name) => self.name(name),
+            Expr::Select(select) if select.test => {
+                self.rewrite(&mut select.operand, depth + 2)?;
+                *select.operand = function(FIELDS, vec![std::mem::take(&mut select.operand)]);
+                Ok(())
+            }
             Expr::Select(select) => self.rewrite(&mut select.operand, depth + 1),
             Expr::Call(call) => self.call(call, depth),
             Expr::Comprehension(walk) => self.comprehension(walk, depth),

@@ -80,6 +80,18 @@ fn expressions_see_exact_numbers_and_report_their_failures() {
 }
 
 #[test]
+fn a_tombstone_has_no_fields_and_a_text_says_that_it_has_none() {
+    let misses = ["value.a.b > 1", "value['a'] == 1", "has(value.a)", "key.startsWith('a')", "key.matches('a')"];
+    for expression in misses.into_iter().chain(["value.a.exists(x, x == 1)", "value > 1", "string(key) == 'a'"]) {
+        check(&single(None, None, &[]), &[(&format!("where {expression}"), "miss")]);
+    }
+    check(&single(None, None, &[]), &[("where !has(value.a)", "match"), ("where value.a > 1 || offset == 0", "match")]);
+    let cases =
+        [("where value.a > 1", "a text has no fields"), ("where value > 1", "> does not work on string and int")];
+    check(&single(None, Some(b"plain"), &[]), &cases);
+}
+
+#[test]
 fn quotes_in_a_pasted_text_are_searched_for_or_refused_but_never_dropped() {
     check(
         &single(None, Some(br#"{"status":"paid"} {"to": "x"} level="error""#), &[("a b", b"c d"), ("e", b"f g")]),

@@ -16,7 +16,19 @@ fn a_line_is_understood_and_can_be_written_again() {
             "orders partition:2,0 offset:5- order:oldest",
             "orders partition:0 partition:2 offset:5-9223372036854775806 order:oldest",
         ),
-        ("orders limit:5 limit:2s limit:1GiB since:10m", "orders since:10m limit:5 limit:2s limit:1024MiB"),
+        ("orders limit:5 limit:2s limit:1GiB since:10m", "orders since:10m limit:5 limit:2s limit:1073741824B"),
+        ("orders 15:21:25.037\u{a0}UTC GET", r#"orders time:"15:21:25.037 UTC" "GET""#),
+        ("orders 2026-03-01 15:21:25 GMT+5:30 x", r#"orders time:"2026-03-01 15:21:25 GMT+5:30" "x""#),
+        ("orders 15:21 POST 10.0.0.1:80 last ago", r#"orders time:15:21 "POST" "10.0.0.1:80" "last" "ago""#),
+        (r#"orders 4711 10m "2h""#, r#"orders time:10m "4711" "2h""#),
+        ("orders 4711 2h ago", r#"orders time:"2h ago" "4711""#),
+        ("orders 4\u{a0}min 12\u{a0}s ago", r#"orders time:"4 min 12 s ago""#),
+        ("orders 2 months ago", r#"orders time:"2 months ago""#),
+        ("orders 2h..now a..b", r#"orders time:2h..now "a..b""#),
+        ("orders since 2h ago until:15:21:25 CEST", r#"orders since:"2h ago" until:"15:21:25 CEST""#),
+        ("orders offset:1\u{202f}204-12 000 000 42", r#"orders offset:1204-12000000 "42""#),
+        ("orders offset 1 204 offset", r#"orders offset:1204-1204 "offset""#),
+        ("orders offset:5- 404", r#"orders offset:5-9223372036854775806 "404""#),
         (r#"orders a where value.b == "where" "#, r#"orders "a" where value.b == "where""#),
     ] {
         let line = Line::parse(typed).unwrap();
@@ -68,9 +80,7 @@ fn the_cel_of_each_term_chooses_the_same_messages() {
 
 #[test]
 fn offsets_after_the_times_are_read_or_reported() {
-    let check = |terms: &str, times| {
-        plan_offsets(&Line::parse(&format!("a {terms}")).unwrap(), &Extent { log: 10..9000, times })
-    };
+    let check = |terms: &str, times| plan_offsets(&Line::parse(&format!("a {terms}")).unwrap(), 10..9000, times);
     assert_eq!(check("", 10..9000), (10..9000, 0));
     assert_eq!(check("", 100..200), (100..2200, 6800));
     assert_eq!(check("late:yes", 100..200), (100..9000, 0));

@@ -65,7 +65,7 @@ fn going_on_finds_and_counts_every_message_once_and_in_order() {
             let mut merge = Merge::new(ranges, order, hits_max, None);
             run(random, &log, &filter, &mut merge, &mut hits);
             assert!(hits.len() - before <= hits_max, "seed {seed}");
-            (ranges, tally) = (merge.remaining(), tally + merge.tally());
+            (ranges, tally) = (merge.remaining(), tally + merge.tally);
         }
         let in_time = Vec::from_iter(messages.iter().filter(|(place, _)| times.contains(&place.0)));
         assert_eq!(tally, Tally { read: in_time.len() as u64, unchecked: 0 }, "seed {seed}");

@@ -32,7 +32,7 @@ fn check(input: &[u8]) -> bool {
     let mut decoder = Decoder::new(&line.topic, Masks::of_topic(&rules, &line.topic, b""), None);
     let keep = |found: &Match<'_>| Ok(found.decoder.part(found.record, Side::Value)?.beginning(4096).0);
     let mut merge = Merge::new(Ranges::from([(0, 0..1)]), Order::Newest, 1, None);
-    let mut scan = Scan::new(merge.next_window().expect("one offset is unread"));
+    let mut scan = Scan::new(merge.next_window().expect("one offset is unread"), String::len);
     while let Err(Pause::Schema(id)) =
         scan.feed((&batches, Offset(1)), (&filter, &decoder, &mut Decompressor::new()), &keep, &|| false)
     {
@@ -42,7 +42,7 @@ fn check(input: &[u8]) -> bool {
     if let Some((shown, Ok(codec))) = merge.next_hit().zip(parse().map(Schema::into_codec)) {
         let _ = codec.encode(&shown, None);
     }
-    assert!(merge.remaining().is_empty() && merge.tally().read == 1, "no message ends a search");
+    assert!(merge.remaining().is_empty() && merge.tally.read == 1, "no message ends a search");
     true
 }
 

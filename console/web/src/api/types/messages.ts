@@ -4,14 +4,24 @@ import type { Exact, Problem, Refusal, Time } from "./shared";
 
 export type DraftPart = {
 /**
- * `avro`, `protobuf` and `json-schema` all stand for "with a schema".
+ * `avro`, `protobuf` and `json-schema` all stand for "with a schema". `null` stands for the topic's schema if it has one,
+ * and otherwise for text. An empty key is then no key.
  */
-format: Encoding, text: string, };
+format: Encoding | null, text: string, };
 
 /**
  * A format of keys and values.
  */
 export type Encoding = "null" | "text" | "json" | "avro" | "protobuf" | "json-schema" | "message-pack" | "int32" | "int64" | "kafka" | "hex";
+
+/**
+ * How an export stands.
+ */
+export type ExportProgress = { exported: number,
+/**
+ * The messages among them that are written as bytes, because they could not be decoded.
+ */
+undecoded: number, isComplete: boolean, problem: Problem | null, };
 
 /**
  * The form.
@@ -25,8 +35,6 @@ partition: string, key: DraftPart, value: DraftPart, headers: Array<[string, Dra
  * The partition and the offset of the message whose schemas are used.
  */
 like: [number, Exact] | null, };
-
-export type MessageHeader = { name: string, value: Piece, };
 
 /**
  * A message in a list.
@@ -71,7 +79,7 @@ isTransactional: boolean,
 /**
  * The codec of its batch.
  */
-compression: string, key: Piece, value: Piece, headers: Array<MessageHeader>,
+compression: string, key: Piece, value: Piece, headers: Array<[string, Piece]>,
 /**
  * The headers that are not listed.
  */
@@ -139,7 +147,7 @@ subject: [string, number] | null, };
 /**
  * How the line was understood.
  */
-export type SearchHead = { topic: string, terms: Array<SearchTerm>,
+export type SearchHead = { terms: Array<SearchTerm>,
 /**
  * The texts that are searched for.
  */
@@ -210,16 +218,15 @@ leads: Array<SearchLead>, };
 /**
  * A term in words, and the CEL that it stands for.
  */
-export type SearchTerm = { label: string, cel: string, };
-
+export type SearchTerm = {
 /**
- * The details of both steps.
+ * The words.
  */
-export type SentMessage = {
+label: string,
 /**
- * The partition and the offset, once it is written.
+ * The CEL.
  */
-place: [number, Exact] | null, };
+cel: string, };
 
 /**
  * The topics whose names contain what was typed, those that begin with it first.

@@ -2,7 +2,7 @@
 
 import { useState } from "react";
 import type { Encoding } from "../../api/types/messages";
-import { Button, Choice, Dialog, Problem, plural, Text, useExport, useZone } from "../../parts";
+import { Button, Choice, Dialog, plural, Text, useExport } from "../../parts";
 
 const KINDS = {
   jsonl: "One line for each message, with its exact bytes unless they are masked. ottla produce --json reads it back.",
@@ -18,11 +18,10 @@ interface ExportProps {
 
 export function Export({ line, format, places, onClose }: ExportProps) {
   const [kind, setKind] = useState<keyof typeof KINDS>("jsonl");
-  const params = { q: line, as: kind, format, zone: useZone(), places: places.join(",") };
-  const { start, busy, error } = useExport(params, onClose);
+  const { start, busy, status } = useExport({ q: line, as: kind, format, places: places.join(",") });
   const footer = (
     <>
-      <Button onClick={onClose}>Cancel</Button>
+      <Button onClick={onClose}>{status ? "Close" : "Cancel"}</Button>
       <Button kind="primary" busy={busy} onClick={start}>
         Download
       </Button>
@@ -32,11 +31,9 @@ export function Export({ line, format, places, onClose }: ExportProps) {
     { value: "jsonl", label: "JSON lines" },
     { value: "csv", label: "CSV" },
   ] as const;
+  const title = `Export ${places.length ? plural(places.length, "message") : "all matches"}`;
   return (
-    <Dialog
-      title={`Export ${places.length ? plural(places.length, "message") : "all matches"}`}
-      {...{ footer, onClose }}
-    >
+    <Dialog {...{ title, footer, onClose }}>
       {places.length === 0 && (
         <Text>
           The file gets every message that matches the line, also those beyond the search’s limits. The download begins
@@ -45,7 +42,7 @@ export function Export({ line, format, places, onClose }: ExportProps) {
       )}
       <Choice label="Format" options={options} value={kind} onChange={setKind} />
       <Text soft>{KINDS[kind]}</Text>
-      {error !== null && <Problem error={error} />}
+      {status}
     </Dialog>
   );
 }

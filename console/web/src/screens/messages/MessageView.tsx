@@ -1,4 +1,4 @@
-// One message: its time, key, value and headers. Other screens use `LastMessage` and `MessageAt`, which load it.
+// One message: its time, key, value and headers. Other screens use `MessageAt`, which loads it.
 
 import type { ReactNode } from "react";
 import type { Opened, OpenMessage, Piece } from "../../api/types/messages";
@@ -17,10 +17,9 @@ import {
   Stack,
   Time,
   to,
-  useAddress,
   useApi,
 } from "../../parts";
-import { FORMAT_NAMES, placeOf, rememberedFormat, textOf } from "./formats";
+import { FORMAT_NAMES, placeOf, textOf } from "./formats";
 import styles from "./messages.module.css";
 
 type Place = { partition: number; offset: string };
@@ -28,26 +27,16 @@ type Place = { partition: number; offset: string };
 /** The longest key that is shown on one line. */
 const SHORT_KEY_MAX = 120;
 
-/** Returns the address of a topic's messages, or of one of them among those after it. */
-export function messagesPath(topic: string, place?: Place): string {
-  if (!place) return to("messages", { q: topic });
+/** Returns the address of a message among those after it. */
+export function messagesPath(topic: string, place: Place): string {
   const line = `${topic} partition:${place.partition} offset:${place.offset}- order:oldest`;
   return to("messages", { q: line, open: placeOf(place) });
 }
 
-/** The newest message of a topic. */
-export function LastMessage({ topic }: { topic: string }) {
-  return <Embedded topic={topic} empty="This topic has no messages yet." />;
-}
-
-/** The first message at or after an offset. */
-export function MessageAt({ topic, ...place }: { topic: string } & Place) {
-  return <Embedded topic={topic} place={place} empty="There is no message at or after this offset." />;
-}
-
-function Embedded({ topic, place, empty }: { topic: string; place?: Place; empty: string }) {
-  const format = rememberedFormat(useAddress().cluster, topic);
-  const query = useApi<Opened>("messages/one", { topic, ...place, format }, { transient: true });
+/** The first message at or after an offset. Without an offset, it is the newest message of the topic. */
+export function MessageAt({ topic, ...place }: { topic: string } & Partial<Place>) {
+  const empty = place.offset ? "There is no message at or after this offset." : "This topic has no messages yet.";
+  const query = useApi<Opened>("messages/one", { topic, ...place }, { transient: true });
   return (
     <Loaded query={query}>
       {({ message }) =>
@@ -91,7 +80,7 @@ export function MessageView({ message, withPlace, actions }: MessageViewProps) {
           0 < headers.length && [
             "Headers",
             <ul key="headers" className={styles.headers}>
-              {headers.map(({ name, value }, index) => (
+              {headers.map(([name, value], index) => (
                 <li key={index}>
                   <Soft>
                     <Name>{name}</Name>

@@ -19,11 +19,10 @@ import {
   Stack,
   setParams,
   to,
-  useAddress,
   useApi,
   withParams,
 } from "../../parts";
-import { hexLines, indented, PLAIN_FORMATS, placeOf, rememberFormat } from "./formats";
+import { hexLines, indented, PLAIN_FORMATS, placeOf } from "./formats";
 import { MessageView } from "./MessageView";
 import styles from "./messages.module.css";
 import { Neighbours } from "./Rows";
@@ -103,7 +102,7 @@ export function OpenMessage({ topic, place, format, onSent }: OpenMessageProps) 
                     <Bytes name="Value" piece={value} url={apiUrl("messages/bytes", { ...address, part: "value" })} />
                     <Row spread>
                       <span className="soft small">Compression of its batch: {message.compression}</span>
-                      {!value.isMasked && <ShowAs topic={topic} format={format} />}
+                      {!value.isMasked && <ShowAs format={format} />}
                     </Row>
                   </Details>
                 )}
@@ -118,23 +117,14 @@ export function OpenMessage({ topic, place, format, onSent }: OpenMessageProps) 
   );
 }
 
-/** Overrules the format of the topic's values, also for filters, and remembers that. */
-function ShowAs({ topic, format }: { topic: string; format: Encoding | null }) {
-  const { cluster } = useAddress();
-  const options = PLAIN_FORMATS.map(({ value, label }) => ({ value, label: `Values as ${label}` }));
-  const choose = (chosen: string) => {
-    rememberFormat(cluster, topic, chosen);
-    setParams({ as: chosen || "detected" }, { replace: true });
-  };
+/** Overrules the format of the topic's values, also for filters. */
+function ShowAs({ format }: { format: Encoding | null }) {
+  const formats = [{ value: "", label: "detected" } as const, ...PLAIN_FORMATS];
+  const options = formats.map(({ value, label }) => ({ value, label: `Values as ${label}` }));
+  const choose = (as: string) => setParams({ as }, { replace: true });
   return (
     <div>
-      <Select
-        hideLabel
-        label="Show values"
-        value={format ?? ""}
-        options={[{ value: "", label: "Values as detected" }, ...options]}
-        onChange={choose}
-      />
+      <Select hideLabel label="Show values" value={format ?? ""} options={options} onChange={choose} />
     </div>
   );
 }

@@ -5,6 +5,7 @@ import type { Encoding, SearchHead } from "../../api/types/messages";
 import {
   Button,
   formatBytes,
+  Link,
   Loading,
   Notice,
   Opener,
@@ -18,9 +19,10 @@ import {
   Time,
   to,
   useParams,
+  withParams,
 } from "../../parts";
 import { Export } from "./Export";
-import { placeOf } from "./formats";
+import { FORMAT_NAMES, placeOf } from "./formats";
 import styles from "./messages.module.css";
 import { OpenMessage } from "./OpenMessage";
 import { Rows } from "./Rows";
@@ -48,6 +50,8 @@ export function Results({ line, topic, format, isLive, isMixed, onAgain }: Resul
     setParams({ open: place, send: null }, { replace: true });
     if (!isLive) onAgain();
   };
+  const sendTo = (close: () => void) => <SendTo {...{ topic, places }} onClose={close} />;
+  const exporting = (close: () => void) => <Export {...{ line, format, places }} onClose={close} />;
   const sendButton = !isMixed && (
     <Button forbidden={head?.sendRefusal} aria-haspopup="dialog" onClick={() => setParams({ send: 1 })}>
       Send a message
@@ -57,6 +61,12 @@ export function Results({ line, topic, format, isLive, isMixed, onAgain }: Resul
     <>
       <div className={styles.standing}>
         {head && <Terms head={head} />}
+        {format && !isMixed && !head?.isMasked && (
+          <Row>
+            <Soft>All values are read as {FORMAT_NAMES[format]}, also by filters.</Soft>
+            <Link to={withParams({ as: null })}>Detect their formats</Link>
+          </Row>
+        )}
         {step && <Standing {...{ search, isLive, isMixed }} actions={sendButton} />}
         {problem && <Problem problem={problem} onRetry={problem.field || step ? undefined : search.goOn} />}
         {problem?.status === 403 && !step && sendButton}
@@ -75,19 +85,11 @@ export function Results({ line, topic, format, isLive, isMixed, onAgain }: Resul
                     </span>
                     <Row gap={16}>
                       {0 < places.length && (
-                        <Opener
-                          kind="quiet"
-                          small
-                          dialog={(close) => <SendTo {...{ topic, places }} onClose={close} />}
-                        >
+                        <Opener kind="quiet" small dialog={sendTo}>
                           Send to
                         </Opener>
                       )}
-                      <Opener
-                        kind="quiet"
-                        small
-                        dialog={(close) => <Export {...{ line, format, places }} onClose={close} />}
-                      >
+                      <Opener kind="quiet" small dialog={exporting}>
                         Export
                       </Opener>
                     </Row>
@@ -183,10 +185,7 @@ function Standing({ search: { step, isRunning, problem, stop, goOn }, isLive, is
       )}
       {step.unchecked && (
         <Notice state="look">
-          <span>
-            <Soft>For example: </Soft>
-            {step.unchecked}
-          </span>
+          <span>For example: {step.unchecked}</span>
         </Notice>
       )}
       {step.problem && <Problem problem={step.problem} />}

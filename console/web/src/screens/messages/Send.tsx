@@ -1,15 +1,7 @@
 // The form that sends one message, empty or filled from another. The server checks it against its schema while it is typed.
 
 import { useState } from "react";
-import type {
-  DraftPart,
-  Encoding,
-  MessageDraft,
-  Opened,
-  OpenMessage,
-  Piece,
-  SentMessage,
-} from "../../api/types/messages";
+import type { DraftPart, Encoding, MessageDraft, Opened, OpenMessage, Piece } from "../../api/types/messages";
 import {
   ActionDialog,
   Button,
@@ -39,7 +31,7 @@ type Header = { id: number; name: string; value: DraftPart };
 
 /** A text field cannot hold a line break, so such a key or header is edited as bytes. */
 function draftOf(piece: Piece | undefined, isOneLine: boolean): DraftPart {
-  if (!piece) return { format: "text", text: "" };
+  if (!piece) return { format: null, text: "" };
   if (piece.format === "text" && (isOneLine ? /[\r\n]/ : /\r/).test(piece.text)) {
     const bytes = Array.from(new TextEncoder().encode(piece.text), (byte) => byte.toString(16).padStart(2, "0"));
     return { format: "hex", text: bytes.join(" ") };
@@ -54,30 +46,30 @@ export function Send({ topic, like, onSent, onClose }: SendProps) {
   const [value, setValue] = useState(() => draftOf(like?.value, false));
   const [partition, setPartition] = useState("");
   const [headers, setHeaders] = useState<Header[]>(() =>
-    (like?.headers ?? []).map(({ name, value }, id) => ({ id, name, value: draftOf(value, true) })),
+    (like?.headers ?? []).map(([name, value], id) => ({ id, name, value: draftOf(value, true) })),
   );
   const input: MessageDraft = {
     topic,
     partition,
-    key: key.text === "" && key.format === "text" ? { format: "null", text: "" } : key,
+    key,
     value,
     headers: headers.filter(({ name, value }) => name || value.text).map(({ name, value }) => [name, value]),
     like: like ? [like.partition, like.offset] : null,
   };
-  const pieces = like ? [like.key, like.value, ...like.headers.map(({ value }) => value)] : [];
+  const pieces = like ? [like.key, like.value, ...like.headers.map(([, value]) => value)] : [];
   const isIncomplete = pieces.some(({ isMasked, isCut }) => isMasked || isCut) || !!like?.moreHeaders;
   const change = (id: number, changes: Partial<Header>) =>
     setHeaders(headers.map((one) => (one.id === id ? { ...one, ...changes } : one)));
   const add = () =>
     setHeaders([...headers, { id: (headers.at(-1)?.id ?? 0) + 1, name: "", value: draftOf(undefined, true) }]);
   return (
-    <ActionDialog<SentMessage>
+    <ActionDialog<string | null>
       wide
       label="Send"
       title={`Send a message to ${topic}`}
       path="messages/send"
-      input={like || value.text || value.format === "null" ? input : null}
-      onDone={({ details }) => onSent(details.place?.join(":") ?? null)}
+      input={input}
+      onDone={({ details }) => onSent(details)}
       onClose={onClose}
     >
       {(errorOf) => (
@@ -89,7 +81,7 @@ export function Send({ topic, like, onSent, onClose }: SendProps) {
             <TextField
               mono
               label="Key"
-              placeholder="none"
+              placeholder={key.format === "text" ? "empty" : "none"}
               disabled={key.format === "null"}
               value={key.text}
               error={errorOf("key")}
@@ -160,23 +152,14 @@ export function Send({ topic, like, onSent, onClose }: SendProps) {
   );
 }
 
-function FormatChoice(props: {
-  label: string;
-  part: DraftPart;
-  original?: Piece;
-  onChange: (part: DraftPart) => void;
-}) {
-  const { label, part, original, onChange } = props;
+type FormatChoiceProps = { label: string; part: DraftPart; original?: Piece; onChange: (part: DraftPart) => void };
+
+function FormatChoice({ label, part, original, onChange }: FormatChoiceProps) {
   const own = original && hasSchema(original.format) ? original.format : undefined;
-  const withSchema = { value: own ?? "avro", label: own ? FORMAT_NAMES[own] : "The topic’s schema" } as const;
-  const options: { value: Encoding; label: string }[] = [
-    ...PLAIN_FORMATS,
-    withSchema,
-    { value: "null", label: "Null" },
-  ];
-  return (
-    <Select label={label} options={options} value={part.format} onChange={(format) => onChange({ ...part, format })} />
-  );
+  const first = { value: own ?? "", label: own ? FORMAT_NAMES[own] : "Schema, or else text" } as const;
+  const options = [first, ...PLAIN_FORMATS, { value: "null", label: "Null" } as const];
+  const choose = (format: Encoding | "") => onChange({ ...part, format: format || null });
+  return <Select<Encoding | ""> label={label} options={options} value={part.format ?? ""} onChange={choose} />;
 }
 
 type SendLikeProps = Omit<SendProps, "like"> & { partition: number; offset: string; format: Encoding | null };

@@ -42,26 +42,6 @@ export function splitLine(line: string): { topics: string[]; terms: string } {
   return { topics: [...new Set(list.split(/[\s,]+/).filter(Boolean))], terms: line.slice(list.length) };
 }
 
-const storageKey = (cluster: string, topic: string) => `ottla.format.${cluster}/${topic}`;
-
-/** Returns the format that the visitor has chosen for a topic's values in this browser. */
-export function rememberedFormat(cluster: string, topic: string): string | null {
-  try {
-    return localStorage.getItem(storageKey(cluster, topic));
-  } catch {
-    return null;
-  }
-}
-
-export function rememberFormat(cluster: string, topic: string, format: string) {
-  try {
-    if (format) localStorage.setItem(storageKey(cluster, topic), format);
-    else localStorage.removeItem(storageKey(cluster, topic));
-  } catch {
-    // Without storage, the choice lasts as long as the address has it.
-  }
-}
-
 /** Deeper levels are not indented further, or hostile nesting would multiply the text's size. */
 const INDENTS_MAX = 12;
 

@@ -14,7 +14,7 @@ import {
   useSettled,
   useZone,
 } from "../../parts";
-import { PLAIN_FORMATS, rememberedFormat, splitLine } from "./formats";
+import { PLAIN_FORMATS, splitLine } from "./formats";
 import styles from "./messages.module.css";
 import { Results } from "./Results";
 import { Start } from "./Start";
@@ -30,8 +30,7 @@ export default function Messages() {
   // Several topics are always followed. The topic and the format are then those of the open message.
   const isMixed = 1 < topics.length;
   const topic = topics.find((one) => one === of) ?? topics[0] ?? "";
-  const chosen = as ?? rememberedFormat(cluster, topic);
-  const format: Encoding | null = PLAIN_FORMATS.find(({ value }) => value === chosen)?.value ?? null;
+  const format: Encoding | null = PLAIN_FORMATS.find(({ value }) => value === as)?.value ?? null;
   const search = (typed: string) => {
     const isSameTopic = splitLine(typed).topics.join() === topic;
     setParams({ q: typed, open: null, of: null, send: null, as: isSameTopic ? as : null });

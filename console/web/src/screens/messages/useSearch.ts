@@ -53,14 +53,11 @@ export function useSearch({ line, format }: Omit<SearchQuery, "cursor">, isLive:
   useEffect(() => {
     if (!isOpen) return;
     const request = new AbortController();
+    const path = isLive ? "messages/live" : "messages/search";
     const read = async () => {
       const query: SearchQuery = { line, format, cursor: position.cursor };
       let last: SearchStep | undefined;
-      for await (const steps of postLines<SearchStep>(
-        ["messages", isLive ? "live" : "search"],
-        query,
-        request.signal,
-      )) {
+      for await (const steps of postLines<SearchStep>(path, query, request.signal)) {
         if (request.signal.aborted || steps.length === 0) continue;
         last = steps.at(-1);
         position.cursor = last?.cursor ?? null;
