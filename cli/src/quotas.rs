@@ -5,7 +5,6 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
-use ottla_advice::access::read_limit;
 use ottla_client::Admin;
 use ottla_client::admin::quotas::{CLIENT_ID, IP, QuotaChanges, QuotaEntity, USER};
 use serde_json::json;
@@ -111,8 +110,8 @@ pub(crate) async fn run(state: &Path, admin: &mut Admin, action: Option<Action>,
             );
             let number = |(key, text): (&String, &Option<String>)| {
                 let value = text.as_deref().map(|text| {
-                    read_limit(text)
-                        .with_context(|| format!("{key} must be a number, such as 50 or 10MiB (got {text})"))
+                    crate::values::quota(key, text)
+                        .with_context(|| format!("{key} must be a number such as 50, or for bytes 10MiB (got {text})"))
                 });
                 Ok((key.clone(), value.transpose()?))
             };

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
-use ottla_advice::access::read_limit;
 use ottla_client::admin::quotas::{CLIENT_ID, IP, QuotaChanges, QuotaEntity, USER};
 use ottla_client::{Admin, Effect, ScramMechanism};
 use ottla_sasl::{ITERATIONS_MAX, ITERATIONS_MIN};
@@ -56,7 +55,10 @@ pub(super) async fn alter(
         } else {
             // The message omits the value, which is a password if the mechanism is misspelled.
             let rule = || format!("{key} must be a quota with a number, or SCRAM-SHA-256 or SCRAM-SHA-512");
-            quotas.insert(key.clone(), value.as_deref().map(|text| read_limit(text).with_context(rule)).transpose()?);
+            quotas.insert(
+                key.clone(),
+                value.as_deref().map(|text| crate::values::quota(key, text).with_context(rule)).transpose()?,
+            );
         }
     }
     if !quotas.is_empty() {

@@ -18,10 +18,10 @@ use ottla_authorization::{
 };
 use ottla_vocabulary::{Principal, Uuid};
 
-pub use self::answer::{Answer, Grant, Ground, answer};
+pub use self::answer::{Answer, Grant, Ground, Outcome, answer};
 pub use self::change::{ActiveGroup, ActiveTopic, Activity, BASIS, inspect_change};
-pub use self::question::{Question, read_question};
-pub use self::quota::{inspect_quota, quota_text, read_limit};
+pub use self::question::{Question, Task};
+pub use self::quota::{inspect_quota, quota_text, read_quota};
 use crate::words;
 
 /// The opening sentence for a visitor without the right to read the rules.
@@ -32,16 +32,30 @@ const ANYWHERE: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 /// A name that no rule has. It stands for every other principal or resource.
 const OTHER: &str = "\0";
 
-/// A cluster's rules with the authorizer's settings, as far as they are known. Brokers hide the values of both settings.
+/// A cluster's rules with the authorizer's settings, as far as they are known.
 #[derive(Clone, Debug, Default)]
 pub struct Authorizer {
     rules: Rules,
-    /// The super users that are known. There may be more.
+    /// The super users that are known.
     pub super_users: BTreeSet<Principal>,
+    /// True if there may be more of them.
+    pub hides_super_users: bool,
     /// `allow.everyone.if.no.acl.found`; `None` if it may be set.
     pub allows_unmentioned: Option<bool>,
-    /// The class of the brokers' authorizer, if it is known to be another than the standard one.
-    pub foreign_class: Option<String>,
+    /// The class of the brokers' authorizer.
+    pub class: Class,
+}
+
+/// The code that decides in the brokers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Class {
+    /// The standard authorizer, which decides by the rules alone.
+    Standard,
+    /// The authorizer with this name.
+    Other(String),
+    /// The brokers' settings could not be read.
+    #[default]
+    Unknown,
 }
 
 impl Authorizer {
@@ -51,7 +65,7 @@ impl Authorizer {
         for (number, rule) in (0_u128..).zip(listed) {
             rules.insert(Uuid(number.to_le_bytes()), rule);
         }
-        Authorizer { rules, ..Authorizer::default() }
+        Authorizer { rules, hides_super_users: true, ..Authorizer::default() }
     }
 
     /// Returns the rules in unspecified order.
@@ -71,17 +85,21 @@ impl Authorizer {
 
     /// Returns whether a principal may do something, from any address that its rules tell apart.
     pub fn allows(&self, principal: &str, operation: Operation, resource: Resource<'_>) -> bool {
-        let places = self.places(principal);
-        places.iter().any(|(_, address)| self.judge(principal, *address, operation, resource).is_allowed())
+        let pattern = literal(resource);
+        self.places(principal).iter().any(|place| self.judge(principal, place.1, operation, &pattern).is_allowed())
     }
 
     /// Judges a request. The wildcard stands for a principal without rules of its own. An unknown
     /// `allow.everyone.if.no.acl.found` counts as set, so that an answer can point it out.
-    fn judge(&self, principal: &str, address: IpAddr, operation: Operation, resource: Resource<'_>) -> Verdict<'_> {
+    fn judge(&self, principal: &str, address: IpAddr, operation: Operation, pattern: &Pattern) -> Verdict<'_> {
         let (kind, name) = principal.split_once(':').filter(|_| principal != EVERYONE).unwrap_or(("User", OTHER));
         let allows_unmentioned = self.allows_unmentioned != Some(false);
         let settings = Settings { super_users: &self.super_users, allows_unmentioned };
-        self.rules.judge(settings, &Principal::new(kind, name), address, operation, resource)
+        let (principal, example) = (Principal::new(kind, name), example_of(pattern));
+        match Resource::new(pattern.resource_type, &example).filter(|_| pattern.pattern_type != PatternType::Any) {
+            Some(resource) => self.rules.judge(settings, &principal, address, operation, resource),
+            None => self.rules.judge_any(settings, &principal, address, operation, pattern.resource_type),
+        }
     }
 
     /// Returns the rules that apply to a principal: its own, and those for everyone.
@@ -99,7 +117,7 @@ impl Authorizer {
 /// Returns the opening sentence of the screen. `None` stands for a cluster without an authorizer.
 pub fn summary(authorizer: Option<&Authorizer>) -> String {
     let Some(authorizer) = authorizer else { return "Everyone who can connect may do everything.".to_owned() };
-    if let Some(class) = &authorizer.foreign_class {
+    if let Class::Other(class) = &authorizer.class {
         return format!("{} decides what users may do.", class.rsplit('.').next().unwrap_or(class));
     }
     let rules = words::subject(authorizer.rules.len(), "rule", ["decides", "decide"]);
@@ -119,9 +137,21 @@ pub fn rule_text(rule: &Rule) -> String {
     format!("{verb} {} {:?} on {}{from}", user_text(&rule.principal), rule.operation, pattern_text(&rule.pattern))
 }
 
-/// Returns a principal as people say it: `billing` for `User:billing`.
+/// Returns a principal as people say it: `billing` for `User:billing`, unless that would be read as another principal.
 pub fn user_text(principal: &str) -> &str {
-    if principal == EVERYONE { "everyone" } else { principal.strip_prefix("User:").unwrap_or(principal) }
+    let short = if principal == EVERYONE { Some("everyone") } else { principal.strip_prefix("User:") };
+    short.filter(|short| read_principal(short) == principal).unwrap_or(principal)
+}
+
+/// Reads a principal, or a user's name. Only a capitalized word before a colon is a kind, as in `Group:ops`.
+pub fn read_principal(text: &str) -> String {
+    let is_kind = |word: &str| word.starts_with(char::is_uppercase) && word.chars().all(char::is_alphabetic);
+    match text.trim().split_once(':') {
+        Some((kind, name)) if kind.eq_ignore_ascii_case("user") => format!("User:{}", name.trim()),
+        Some((kind, name)) if is_kind(kind) => format!("{kind}:{name}"),
+        _ if text.trim() == "everyone" => EVERYONE.to_owned(),
+        _ => format!("User:{}", text.trim()),
+    }
 }
 
 /// Returns the resources of a pattern in words, such as "topics that start with orders".
@@ -129,6 +159,7 @@ pub fn pattern_text(pattern: &Pattern) -> String {
     let (noun, name) = (noun(pattern.resource_type), &pattern.name);
     match pattern.pattern_type {
         _ if pattern.resource_type == ResourceType::Cluster => "the cluster".to_owned(),
+        PatternType::Any => format!("any {noun}"),
         PatternType::Prefixed => format!("{noun}s that start with {name}"),
         _ if name == ALL_NAMES => format!("all {noun}s"),
         _ => format!("{noun} {name}"),
@@ -145,6 +176,11 @@ fn noun(kind: ResourceType) -> &'static str {
         ResourceType::User => "user",
         ResourceType::Unknown | ResourceType::Any => "resource",
     }
+}
+
+/// Returns the pattern that covers only this resource.
+fn literal(resource: Resource<'_>) -> Pattern {
+    Pattern { resource_type: resource.kind(), pattern_type: PatternType::Literal, name: resource.name().to_owned() }
 }
 
 /// Returns the name of a resource that a pattern covers, and that no narrower pattern does.

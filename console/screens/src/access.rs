@@ -1,38 +1,39 @@
 //! Access: answers questions about the rules, and lists and changes users' rules, quotas and tokens.
 //!
-//! Everything is read as the visitor, at each visit. Reading order: this file, `rule`, `lists`, `rules`, `quotas`,
+//! Everything is read as the visitor, at each visit. Reading order: this file, `question`, `rule`, `lists`, `rules`, `quotas`,
 //! `kafka_user`, `tokens`.
 
 mod kafka_user;
 mod lists;
+mod question;
 mod quotas;
 mod rule;
 mod rules;
 mod tokens;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ottla_advice::access::{self as advice, ActiveGroup, ActiveTopic, Activity, Authorizer, Ground};
+use ottla_advice::access::{self as advice, ActiveGroup, ActiveTopic, Activity, Authorizer, Class};
 use ottla_client::admin::acls::ALL;
-use ottla_client::admin::configs::ResourceType as Configured;
-use ottla_client::authorization::{PatternType, Permission, Resource, ResourceType};
+use ottla_client::admin::brokers::BrokerSetting;
 use ottla_client::{Admin, ErrorCode};
 use ottla_console_cluster::{Call, Operation, Preview, Problem, Refusal, Reply, Severity, Tried, Verb, View};
-use ottla_crds::Part;
-use ottla_crds::kafka::KafkaSpec;
 use ottla_vocabulary::Principal;
 use serde::Serialize;
 use ts_rs::TS;
 
 pub(crate) use self::quotas::change_quotas;
-use self::rule::RuleRow;
 pub(crate) use self::rules::change_rules;
 use crate::typescript::Types;
 
-/// The verdicts of one answer, which are the rows that a page holds.
-const GRANTS_MAX: usize = 500;
+const CLASS: &str = "authorizer.class.name";
+/// Brokers list these keys if they are set, but hide their values.
 const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+const SUPER_USERS: &str = "super.users";
+/// Ottla's brokers tell the values under these names to a visitor who may alter the cluster.
+const SHOWN_ALLOW_EVERYONE: &str = "ottla.authorizer.allow.everyone.if.no.acl.found";
+const SHOWN_SUPER_USERS: &str = "ottla.authorizer.super.users";
 /// A change is looked for this often, because it reaches the brokers a moment after it was made. That makes 3 seconds.
 const LOOKS_MAX: u32 = 30;
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
@@ -45,8 +46,6 @@ struct Overview {
     enforcement: Enforcement,
     /// The visitor's principal.
     visitor: String,
-    /// Questions that have an answer in this cluster.
-    examples: Vec<String>,
     /// The reasons why the visitor cannot change rules, and quotas.
     rules_refusal: Option<Refusal>,
     quotas_refusal: Option<Refusal>,
@@ -62,35 +61,8 @@ enum Enforcement {
     Rules,
 }
 
-/// The answer to `answer?q=...`.
-#[derive(Debug, Serialize, TS)]
-#[serde(rename_all = "camelCase")]
-struct Answer {
-    summary: String,
-    /// False if the question was not understood, and the summary says why.
-    is_understood: bool,
-    notes: Vec<String>,
-    grants: Vec<Grant>,
-    /// The rule that would grant what was asked about, as far as the question tells.
-    proposal: Option<rule::RuleForm>,
-}
-
-/// Operations that are allowed or denied on the same ground.
-#[derive(Debug, Serialize, TS)]
-#[serde(rename_all = "camelCase")]
-struct Grant {
-    user: String,
-    is_allowed: bool,
-    operations: Vec<String>,
-    /// The resources in words, with the hosts unless those are all.
-    resources: String,
-    /// The ground in words.
-    ground: String,
-    rule: Option<RuleRow>,
-}
-
 pub(crate) fn types(types: &mut Types) {
-    types.add::<Overview>().add::<Answer>().add::<rules::RulesInput>().add::<quotas::QuotasInput>();
+    types.add::<Overview>().add::<question::Answer>().add::<rules::RulesInput>().add::<quotas::QuotasInput>();
     lists::types(types);
     tokens::types(types);
 }
@@ -98,7 +70,7 @@ pub(crate) fn types(types: &mut Types) {
 pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
     match (call.verb, call.path().as_slice()) {
         (Verb::Get, []) => Box::pin(overview(call)).await,
-        (Verb::Get, ["answer"]) => Box::pin(answer(call)).await,
+        (Verb::Get, ["answer"]) => Box::pin(question::answer(call)).await,
         (Verb::Get, ["users"]) => Box::pin(lists::users(call)).await,
         (Verb::Get, ["rules"]) => Box::pin(lists::rules(call)).await,
         (Verb::Get, ["quotas"]) => Box::pin(lists::quotas(call)).await,
@@ -115,80 +87,16 @@ async fn overview(call: &Call) -> Result<Reply, Problem> {
     let mut admin = call.visitor.admin().await?;
     let allowed = admin.cluster_operations().await.tried("check your rights")?;
     let refusal = |needed| Refusal::of_read_only(call).or_else(|| Refusal::of_right(allowed, needed, "the cluster"));
-    let (enforcement, summary, examples) = if allowed.contains(Operation::Describe) {
+    let (enforcement, summary) = if allowed.contains(Operation::Describe) {
         let authorizer = read_rules(call, &mut admin).await?;
         let enforcement = if authorizer.is_some() { Enforcement::Rules } else { Enforcement::Open };
-        (enforcement, advice::summary(authorizer.as_ref()), authorizer.as_ref().map(examples).unwrap_or_default())
+        (enforcement, advice::summary(authorizer.as_ref()))
     } else {
-        (Enforcement::Hidden, advice::HIDDEN.to_owned(), Vec::new())
+        (Enforcement::Hidden, advice::HIDDEN.to_owned())
     };
     let (rules_refusal, quotas_refusal) = (refusal(Operation::Alter), refusal(Operation::AlterConfigs));
     let visitor = call.visitor.principal().to_owned();
-    Ok(Reply::json(&Overview { summary, enforcement, visitor, examples, rules_refusal, quotas_refusal }))
-}
-
-fn examples(authorizer: &Authorizer) -> Vec<String> {
-    let is_plain = |name: &&str| !name.contains([' ', '*', '"']) && !name.starts_with('_');
-    let allowing = || authorizer.rules().filter(|rule| rule.permission == Permission::Allow);
-    let written = allowing().filter(|rule| {
-        (rule.pattern.resource_type, rule.pattern.pattern_type) == (ResourceType::Topic, PatternType::Literal)
-    });
-    let topic = written.map(|rule| (rule.operation != Operation::Write, &*rule.pattern.name));
-    let topic = topic.filter(|(_, name)| is_plain(name)).min().map(|(_, name)| format!("who may write to {name}?"));
-    let user = allowing().filter(|rule| rule.pattern.resource_type != ResourceType::Cluster);
-    let user = user.map(|rule| advice::user_text(&rule.principal)).filter(is_plain).min();
-    topic.into_iter().chain(user.map(|user| format!("what may {user} do?"))).collect()
-}
-
-async fn answer(call: &Call) -> Result<Reply, Problem> {
-    let plain = |summary, is_understood| {
-        Reply::json(&Answer { summary, is_understood, notes: Vec::new(), grants: Vec::new(), proposal: None })
-    };
-    let Some(authorizer) = read_rules(call, &mut call.visitor.admin().await?).await? else {
-        return Ok(plain(advice::summary(None), true));
-    };
-    let named: Vec<String> = kafka_user::all(call).into_keys().chain([call.visitor.principal().to_owned()]).collect();
-    let mut known = authorizer.principals();
-    known.extend(named.iter().map(String::as_str));
-    let question = match advice::read_question(call.required("q")?, &known) {
-        Ok(question) => question,
-        Err(why) => return Ok(plain(why, false)),
-    };
-    let advice::Answer { summary, mut notes, grants } = advice::answer(&authorizer, &question);
-    if GRANTS_MAX < grants.len() {
-        notes.push(format!("These are {GRANTS_MAX} of {} verdicts. Name a user and a resource.", grants.len()));
-    }
-    notes.extend(
-        authorizer.foreign_class.iter().map(|class| {
-            format!("The brokers use the authorizer {class}, which may decide otherwise than these rules.")
-        }),
-    );
-    let grants = grants.into_iter().take(GRANTS_MAX).map(Grant::from).collect();
-    let proposal = Some(rule::RuleForm::granting(&question));
-    Ok(Reply::json(&Answer { summary, is_understood: true, notes, grants, proposal }))
-}
-
-impl From<advice::Grant> for Grant {
-    fn from(grant: advice::Grant) -> Grant {
-        let from = if grant.host == "*" { String::new() } else { format!(", from {}", grant.host) };
-        let (ground, rule) = match &grant.ground {
-            Ground::Rule(rule) => (advice::rule_text(rule), Some(RuleRow::from(rule))),
-            Ground::SuperUser => ("A super user".to_owned(), None),
-            Ground::Unmentioned => ("None covers it; the default applies".to_owned(), None),
-            Ground::NoRule => ("None allows it".to_owned(), None),
-        };
-        Grant {
-            user: advice::user_text(&grant.principal).to_owned(),
-            is_allowed: grant.is_allowed(),
-            operations: match Resource::new(grant.pattern.resource_type, "").map(Resource::operations) {
-                Some(all) if 1 < all.len() && all == grant.operations => vec!["All operations".to_owned()],
-                _ => grant.operations.iter().map(|operation| format!("{operation:?}")).collect(),
-            },
-            resources: advice::pattern_text(&grant.pattern) + &from,
-            ground,
-            rule,
-        }
-    }
+    Ok(Reply::json(&Overview { summary, enforcement, visitor, rules_refusal, quotas_refusal }))
 }
 
 /// Reads the rules, and what can be learned about the authorizer's settings. Returns `None` if there is no authorizer.
@@ -197,18 +105,22 @@ async fn read_rules(call: &Call, admin: &mut Admin) -> Result<Option<Authorizer>
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => return Ok(None),
         listed => Authorizer::new(listed.tried("read the rules")?),
     };
-    // Brokers name the keys that are set, but hide the values of those that Kafka's own table lacks.
-    let broker = admin.cluster().await.ok().and_then(|cluster| cluster.brokers.first().copied());
-    if let Some(broker) = broker
-        && let Ok(config) = Box::pin(admin.config(Configured::Broker, &broker.to_string())).await
-    {
-        authorizer.allows_unmentioned = (!config.contains_key(ALLOW_EVERYONE)).then_some(false);
-        let class = config.get("authorizer.class.name").and_then(|class| class.value.clone());
-        authorizer.foreign_class = class.filter(|class| !class.ends_with(".StandardAuthorizer"));
+    if let Some(settings) = Box::pin(read_settings(admin)).await {
+        let value = |key: &str| settings.get(key).and_then(|setting| setting.value.as_deref());
+        authorizer.class = match value(CLASS) {
+            Some(class) if class.ends_with(".StandardAuthorizer") => Class::Standard,
+            class => class.map_or(Class::Unknown, |class| Class::Other(class.to_owned())),
+        };
+        let unset = (!settings.contains_key(ALLOW_EVERYONE)).then_some(false);
+        authorizer.allows_unmentioned = value(SHOWN_ALLOW_EVERYONE).map(|value| value == "true").or(unset);
+        authorizer.hides_super_users = settings.contains_key(SUPER_USERS) && value(SHOWN_SUPER_USERS).is_none();
+        let shown = value(SHOWN_SUPER_USERS).unwrap_or_default().split(';').filter_map(|one| one.split_once(':'));
+        authorizer.super_users = shown.map(|(kind, name)| Principal::new(kind, name)).collect();
     }
-    if let Some(kafka) = call.cluster.platform().and_then(|platform| platform.facts().kafka.clone()) {
-        let spec = KafkaSpec::decode(&kafka.spec());
-        let names = spec.cluster().authorization.iter().flat_map(|one| one.super_users.iter().flatten());
+    // The resource lacks the super users that the operator adds, so its list is never the whole one.
+    if let Some(spec) = kafka_user::kafka_spec(call).filter(|_| authorizer.hides_super_users) {
+        let authorization = spec.cluster().authorization.as_ref();
+        let names = authorization.iter().flat_map(|one| one.super_users.iter().flatten());
         authorizer.super_users = names.map(|name| Principal::new("User", name.as_str())).collect();
         let is_set = spec.cluster().setting(ALLOW_EVERYONE).is_some_and(|value| {
             *value == true || value.as_str().is_some_and(|text| text.trim().eq_ignore_ascii_case("true"))
@@ -216,6 +128,17 @@ async fn read_rules(call: &Call, admin: &mut Admin) -> Result<Option<Authorizer>
         authorizer.allows_unmentioned = authorizer.allows_unmentioned.or(Some(is_set));
     }
     Ok(Some(authorizer))
+}
+
+/// Returns the authorizer's settings on the first broker that can be reached.
+async fn read_settings(admin: &mut Admin) -> Option<BTreeMap<String, BrokerSetting>> {
+    let keys = [CLASS, ALLOW_EVERYONE, SUPER_USERS, SHOWN_ALLOW_EVERYONE, SHOWN_SUPER_USERS];
+    for id in admin.cluster().await.ok()?.brokers {
+        if let Ok(mut broker) = admin.at_broker(id).await {
+            return broker.broker_config(id, keys).await.ok();
+        }
+    }
+    None
 }
 
 fn activity(view: &View) -> Activity {
@@ -236,13 +159,6 @@ fn activity(view: &View) -> Activity {
 fn admit_hidden(view: &View, preview: Preview) -> Preview {
     let text = "This counts only the topics and groups that you may see. There are others.";
     if view.hides_anything() { preview.consequence(Severity::Unknown, text) } else { preview }
-}
-
-/// Pauses before the next look for a change. Returns false once there have been enough looks.
-async fn may_look_again(looks: &mut u32) -> bool {
-    *looks += 1;
-    tokio::time::sleep(LOOK_PAUSE).await;
-    *looks < LOOKS_MAX
 }
 
 /// Returns an option with its value as words of a command. A value that looks like an option is attached.

@@ -1,4 +1,4 @@
-// Access: both questions, rules and quotas with their previews, and the rights that the console must not lend.
+// Access: the question, rules and quotas with their previews, and the rights that the console must not lend.
 
 import { once } from "node:events";
 import type { Page } from "@playwright/test";
@@ -43,31 +43,57 @@ test.beforeAll(async () => {
 
 test.afterAll(() => processes.stop());
 
-test("both questions are answered with the rule that decides", async ({ journey, page }) => {
+test("questions are answered with the rules that decide", async ({ journey, page }) => {
   journey.keyboardOnly();
-  await journey.open("access", server);
-  const ask = async (question: string) => {
-    await journey.type(page.getByRole("searchbox", { name: "Question" }), question);
+  journey.allow(/status of 400/);
+  await journey.open("access?task=produce&topic=orders", server);
+  const form = page.getByRole("form", { name: "Question" });
+  const ask = async (label: string, text: string) => {
+    await journey.type(form.getByLabel(label, { exact: true }), text);
     await page.keyboard.press("Enter");
   };
+  const answer = (name: string) => expect(page.getByRole("heading", { name })).toBeVisible();
   const verdicts = page.getByRole("table", { name: "Verdicts" });
   await journey.step("who may", async () => {
-    await ask("who may write to orders?");
-    await expect(
-      page.getByRole("heading", { name: "ada, checkout and console may write to topic orders." }),
-    ).toBeVisible();
+    await answer("ada, checkout and console may produce to topic orders.");
     await expect(verdicts.getByRole("row", { name: "checkout" })).toContainText("Allow checkout Write on topic orders");
   });
-  await journey.step("what may", async () => {
-    await ask("what may billing do?");
-    await expect(
-      page.getByRole("heading", { name: "billing may read topic orders and read group billing." }),
-    ).toBeVisible();
-    await expect(verdicts).toContainText("Read, Describe on topic orders");
+  await journey.step("a right on the group is missing", async () => {
+    await journey.tabTo(form.getByLabel("Wants to"));
+    await page.keyboard.press("Home");
+    await journey.type(form.getByLabel("Who"), "user:billing");
+    await ask("Group", "audit");
+    await answer("No, billing may not consume topic orders in group audit: no rule allows Read and Describe on group");
+  });
+  await journey.step("asking again sees a new rule", async () => {
+    const rule = ["--allow-principal", "User:*", "--operation", "Read", "--group", "audit"];
+    await cluster.ottla(["acls", "add", ...rule]);
+    await journey.press(form.getByRole("button", { name: "Check access" }));
+    await answer("Yes, billing may consume topic orders in group audit.");
+    await cluster.ottla(["acls", "remove", ...rule]);
+  });
+  await journey.step("a host name is refused", async () => {
+    await ask("From", "localhost");
+    await expect(form.getByLabel("From")).toHaveAccessibleDescription(/must be one IP address/);
   });
   await journey.step("go back", async () => {
     await page.goBack();
-    await expect(page.getByRole("searchbox", { name: "Question" })).toHaveValue("who may write to orders?");
+    await expect(form.getByLabel("From")).toHaveValue("");
+  });
+});
+
+test("a user's row lists the rights, and a phone keeps From and Remove", async ({ journey, page }) => {
+  await page.setViewportSize({ width: 375, height: 700 });
+  await journey.open("access", server);
+  await journey.step("rights", async () => {
+    await page.getByRole("link", { name: "checkout" }).click();
+    await expect(page.getByRole("table", { name: "Verdicts" })).toContainText("Write, Describe on topic orders");
+  });
+  await journey.open("access?tab=rules&filter=checkout", server);
+  await journey.step("rules", async () => {
+    const row = page.getByRole("row", { name: "checkout" });
+    await expect(row.getByText("any address")).toBeVisible();
+    await expect(row.getByRole("button", { name: "Remove" })).toBeVisible();
   });
 });
 
@@ -75,9 +101,9 @@ test("a rule is added, and put back", async ({ journey, page }) => {
   const rules = () =>
     cluster.ottla(["acls", "list", "--principal", `User:${AUDITOR}`, "--output", "json"]).then(JSON.parse);
   journey.limitClicks(5);
-  await journey.open(`access?q=${encodeURIComponent(`may ${AUDITOR} read orders`)}`, server);
+  await journey.open(`access?task=read&topic=orders&user=${encodeURIComponent(AUDITOR)}`, server);
   await journey.step("preview", async () => {
-    await page.getByRole("button", { name: `Add a rule for ${AUDITOR}` }).click();
+    await page.getByRole("button", { name: "Allow" }).click();
     await expect(journey.dialog).toContainText("Nobody would be refused");
     await expect(journey.dialog).toContainText(`${AUDITOR} would be allowed Read and Describe on topic orders.`);
     await expect(journey.dialog).toContainText(
@@ -86,7 +112,7 @@ test("a rule is added, and put back", async ({ journey, page }) => {
   });
   await journey.step("add", async () => {
     await journey.dialog.getByRole("button", { name: "Add rule" }).click();
-    await expect(page.getByRole("heading", { name: `Yes, ${AUDITOR} may read topic orders.` })).toBeVisible();
+    await expect(page.getByRole("heading", { name: `Yes, ${AUDITOR} may read topic orders` })).toBeVisible();
     expect(await rules()).toMatchObject([{ operation: "Read", name: "orders" }]);
   });
   await journey.step("put back", async () => {
@@ -103,8 +129,8 @@ test("a quota is set", async ({ journey, page }) => {
   await journey.open("access?tab=quotas", server);
   await journey.step("fill in", async () => {
     await journey.press(page.getByRole("button", { name: "Set a quota" }));
-    await journey.type(journey.dialog.getByLabel("Name"), AUDITOR);
-    await journey.type(journey.dialog.getByLabel("Reads"), "2 MiB");
+    await journey.type(journey.dialog.getByLabel("Name"), `User:${AUDITOR}`);
+    await journey.type(journey.dialog.getByLabel("Reads"), "2 MiB/s");
     await expect(journey.dialog).toContainText("Traffic above 2 MiB/s on each broker is delayed");
   });
   await journey.step("set", async () => {
@@ -112,6 +138,15 @@ test("a quota is set", async ({ journey, page }) => {
     await expect(page.getByRole("row", { name: AUDITOR })).toContainText("Reads 2 MiB/s");
   });
   expect(await cluster.ottla(["quotas", "describe", "--user", AUDITOR])).toContain("2097152");
+  journey.allow(/status of 400/);
+  for (const [entity, limits, field] of [
+    [{ user: AUDITOR }, { request_percentage: "5 MiB" }, "request_percentage"],
+    [{ user: AUDITOR }, { producer_byte_rate: "1000" }, "producer_byte_rate"],
+    [{ user: "*" }, { request_percentage: "50 %" }, "entity"],
+    [{ "client-id": "bill*" }, { request_percentage: "50 %" }, "entity"],
+  ]) {
+    expect(await forge(page, "access/quotas", { entity, limits })).toMatch(new RegExp(`^400.*"field":"${field}"`));
+  }
 });
 
 test("a user that a manifest defines is not changed, and its YAML is offered", async ({ journey, page }) => {
@@ -122,7 +157,7 @@ test("a user that a manifest defines is not changed, and its YAML is offered", a
   await page.waitForURL(/\/c\//);
   journey.limitClicks(1);
   journey.allow(/status of 403/);
-  await journey.open("access?q=checkout", { url: address.origin, cluster: cluster.name });
+  await journey.open("access?task=anything&user=checkout", { url: address.origin, cluster: cluster.name });
   await journey.step("remove its only rule", async () => {
     await page.getByRole("button", { name: "Remove the rule: Allow checkout Write" }).click();
     await expect(journey.dialog).toContainText("checkout would be refused Write and Describe on topic orders.");
@@ -130,7 +165,7 @@ test("a user that a manifest defines is not changed, and its YAML is offered", a
     await expect(journey.dialog.getByRole("figure", { name: "YAML" })).toContainText("acls: []");
     await expect(journey.dialog.getByRole("button", { name: "Copy the change" })).toBeVisible();
   });
-  const quota = { entity: { user: "checkout" }, limits: { producer_byte_rate: "1" } };
+  const quota = { entity: { user: "checkout" }, limits: { producer_byte_rate: "1 B/s" } };
   expect(await forge(page, "access/quotas", quota)).toMatch(/^403.*KafkaUser checkout/);
 });
 

@@ -76,6 +76,19 @@ for (const kind of ["ottla", "apache"] as const) {
       await expect(page.locator(".visitor", { hasText: "kept" })).toHaveCount(0);
       await second.close();
     });
+    await journey.step("a logout in a second tab clears the first", async () => {
+      await journey.open("messages?q=orders", server);
+      await expect(page.getByText("first order")).toBeVisible();
+      // Its own requests get no answer, so only the other tab can tell it.
+      await page.route(/\/api\/clusters\//, () => {});
+      const second = await page.context().newPage();
+      await second.goto(`${server.url}/c/token/topics`);
+      await second.getByRole("button", { name: "Log out" }).click();
+      await expect(journey.sentence).toHaveText("Log in.");
+      await page.unrouteAll({ behavior: "ignoreErrors" });
+      await second.close();
+      await logInBrowser("deleted");
+    });
 
     await journey.open("messages?q=orders&live=1", server);
     await expect(page.getByText("first order")).toBeVisible();

@@ -1,23 +1,42 @@
 //! Answers a question about access with a sentence, and with the rule behind each part of it.
+//!
+//! The answer is yes or no only if it is the same for every address and every setting that is not known.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
-use ottla_authorization::host::ALL_HOSTS;
+use ottla_authorization::host::{self, ALL_HOSTS};
 use ottla_authorization::rule::EVERYONE;
-use ottla_authorization::{Operation, Pattern, Permission, Resource, Rule, Verdict};
+use ottla_authorization::{Operation, Pattern, PatternType, Permission, Resource, Rule, Verdict};
 
-use super::{Authorizer, Question, example_of, pattern_text, user_text};
+use super::question::Need;
+use super::{Authorizer, Class, Question, Task, pattern_text, user_text};
 use crate::words;
+
+const UNCOVERED: &str = "A resource that no rule covers is open to everyone";
 
 /// The answer to a question.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
-    /// The answer in one sentence.
+    /// The answer in words.
     pub summary: String,
+    /// The answer for one user and one task. It is unknown for all wider questions.
+    pub outcome: Outcome,
     /// The limits of the answer, in sentences.
     pub notes: Vec<String>,
     /// The verdicts that it stands on.
     pub grants: Vec<Grant>,
+}
+
+/// What the brokers would do, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Outcome {
+    /// They allow it.
+    Allowed,
+    /// It depends on something that is not known.
+    Unknown,
+    /// They refuse it.
+    Refused,
 }
 
 /// Operations that are allowed or denied on the same ground.
@@ -27,10 +46,8 @@ pub struct Grant {
     pub principal: String,
     /// The resources.
     pub pattern: Pattern,
-    /// The hosts that the verdict is limited to, or `*`.
-    pub host: String,
     /// The operations.
-    pub operations: Vec<Operation>,
+    pub operations: BTreeSet<Operation>,
     /// The ground of the verdict.
     pub ground: Ground,
 }
@@ -44,100 +61,121 @@ pub enum Ground {
     SuperUser,
     /// Allowed by `allow.everyone.if.no.acl.found`: no rule covers the resource.
     Unmentioned,
+    /// No rule covers the resource, and that setting is not known.
+    HiddenDefault,
     /// Denied: no rule allows it.
     NoRule,
 }
 
-impl Grant {
-    /// Returns whether the operations are allowed.
-    pub fn is_allowed(&self) -> bool {
-        match &self.ground {
-            Ground::Rule(rule) => rule.permission == Permission::Allow,
-            Ground::SuperUser | Ground::Unmentioned => true,
-            Ground::NoRule => false,
+impl Ground {
+    /// Returns the outcome that follows from this ground.
+    pub fn outcome(&self) -> Outcome {
+        match self {
+            Ground::Rule(Rule { permission: Permission::Allow, .. }) | Ground::SuperUser | Ground::Unmentioned => {
+                Outcome::Allowed
+            }
+            Ground::HiddenDefault => Outcome::Unknown,
+            Ground::Rule(_) | Ground::NoRule => Outcome::Refused,
         }
     }
 }
 
 /// Answers a question.
-pub fn answer(authorizer: &Authorizer, question: &Question) -> Answer {
-    let (mut summary, grants) = match (question.principal.as_deref(), &question.resource) {
-        (Some(principal), Some(resource)) => may(authorizer, principal, question.operation, resource),
-        (None, Some(resource)) => who_may(authorizer, question.operation, resource),
-        (principal, None) => what_may(authorizer, principal.unwrap_or(EVERYONE)),
+pub fn answer(authorizer: &Authorizer, question: &Question<'_>) -> Answer {
+    let (mut outcome, mut summary, grants) = match question.task {
+        Some(task) if question.principal == EVERYONE => who_may(authorizer, question.address, task),
+        Some(task) => may(authorizer, question, task),
+        None => what_may(authorizer, question),
     };
     let mut notes = Vec::new();
-    let names = words::list(authorizer.super_users.iter().map(|user| user.name()));
-    match (question.principal.is_some(), authorizer.super_users.is_empty()) {
-        (false, false) => notes.push(format!("Super users may do everything, among them {names}.")),
-        (_, true) => notes.push("Super users may do everything; the brokers do not tell who they are.".to_owned()),
-        (true, false) => {}
+    let doubt = match &authorizer.class {
+        Class::Standard => None,
+        Class::Other(class) => Some(format!("the brokers use the authorizer {class}")),
+        Class::Unknown => Some("the brokers' settings, which name their authorizer, could not be read".to_owned()),
+    };
+    if let Some(doubt) = doubt {
+        notes.push(format!("If only the rules count: {summary}"));
+        (outcome, summary) = (Outcome::Unknown, format!("That cannot be known, because {doubt}."));
     }
-    let uncovered = grants.iter().find(|grant| grant.ground == Ground::Unmentioned);
-    if let (Some(grant), None) = (uncovered, authorizer.allows_unmentioned) {
-        summary = format!("No rule covers {}, so it may be open to everyone.", pattern_text(&grant.pattern));
+    if outcome != Outcome::Allowed && authorizer.hides_super_users {
+        notes.push("Super users may do everything, and the brokers do not tell you who they are.".to_owned());
     }
-    if uncovered.is_some() || question.resource.is_none() {
-        let open = "A resource that no rule covers is open to everyone";
+    if question.principal == EVERYONE && !authorizer.super_users.is_empty() {
+        let names = words::list(authorizer.super_users.iter().map(|user| user.name()));
+        notes.push(format!("Super users, such as {names}, need no rule."));
+    }
+    if question.task.is_none() || grants.iter().any(|grant| grant.ground == Ground::HiddenDefault) {
         notes.extend(match authorizer.allows_unmentioned {
-            Some(is_open) => is_open.then(|| format!("{open}.")),
-            None => Some(format!("{open} if allow.everyone.if.no.acl.found is true, which the brokers do not tell.")),
+            Some(is_open) => is_open.then(|| format!("{UNCOVERED}.")),
+            None => Some(format!("{UNCOVERED} if allow.everyone.if.no.acl.found is true, which the brokers hide.")),
         });
     }
-    Answer { summary, notes, grants }
+    Answer { summary, outcome, notes, grants }
 }
 
-fn may(authorizer: &Authorizer, principal: &str, wanted: Option<Operation>, of: &Pattern) -> (String, Vec<Grant>) {
-    let mut grants = judge(authorizer, principal, wanted, of);
-    let (user, act) = (user_text(principal), act(wanted, of));
-    let allowed: Vec<&Grant> = grants.iter().filter(|grant| grant.is_allowed()).collect();
-    let is_denied = grants.iter().any(|grant| matches!(grant.ground, Ground::Rule(_)));
-    let summary = match &allowed[..] {
-        [] if is_denied => format!("No, a rule forbids {user} to {act}."),
-        [] => format!("No, there is no rule that allows {user} to {act}."),
-        _ if allowed.iter().all(|grant| grant.host != ALL_HOSTS) => {
-            let hosts: BTreeSet<&str> = allowed.iter().map(|grant| grant.host.as_str()).collect();
-            format!("Yes, {user} may {act}, but only from {}.", words::list(hosts))
+fn may(authorizer: &Authorizer, question: &Question<'_>, task: Task<'_>) -> (Outcome, String, Vec<Grant>) {
+    let (outcomes, grants) = judge(authorizer, &question.principal, question.address, &task.needs());
+    let from = question.address.map(|address| format!(" from {address}")).unwrap_or_default();
+    let (user, act) = (user_text(&question.principal), task.text() + &from);
+    let refused = grants.iter().filter(|grant| grant.ground.outcome() == Outcome::Refused).map(|grant| {
+        let why = if grant.ground == Ground::NoRule { "no rule allows" } else { "a rule denies" };
+        let operations = words::list(grant.operations.iter().map(|one| format!("{one:?}")));
+        format!("{why} {operations} on {}", pattern_text(&grant.pattern))
+    });
+    let why = words::list(refused.collect::<BTreeSet<_>>());
+    let (outcome, summary) = match Vec::from_iter(outcomes)[..] {
+        [Outcome::Allowed] => (Outcome::Allowed, format!("Yes, {user} may {act}.")),
+        [Outcome::Refused] if authorizer.hides_super_users => {
+            (Outcome::Unknown, format!("Unless {user} is a super user, {user} may not {act}: {why}."))
         }
-        _ => format!("Yes, {user} may {act}."),
+        [Outcome::Refused] => (Outcome::Refused, format!("No, {user} may not {act}: {why}.")),
+        [Outcome::Unknown] => (Outcome::Unknown, format!("It depends on a hidden setting whether {user} may {act}.")),
+        _ => (Outcome::Unknown, format!("It depends on the client's address whether {user} may {act}.")),
     };
-    if wanted.is_none() {
-        grants.retain(|grant| grant.ground != Ground::NoRule);
-    }
-    (summary, grants)
+    (outcome, summary, grants)
 }
 
-fn who_may(authorizer: &Authorizer, wanted: Option<Operation>, of: &Pattern) -> (String, Vec<Grant>) {
-    let mut grants = judge(authorizer, EVERYONE, wanted, of);
-    grants.retain(|grant| grant.ground != Ground::NoRule);
-    for principal in authorizer.principals() {
-        let is_own = |grant: &Grant| matches!(&grant.ground, Ground::Rule(rule) if rule.principal == principal);
-        grants.extend(judge(authorizer, principal, wanted, of).into_iter().filter(is_own));
+fn who_may(authorizer: &Authorizer, address: Option<IpAddr>, task: Task<'_>) -> (Outcome, String, Vec<Grant>) {
+    let (needs, act) = (task.needs(), task.text());
+    let (mut sure, mut unsure, mut refused, mut grants) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    for principal in [EVERYONE].into_iter().chain(authorizer.principals()) {
+        let (outcomes, found) = judge(authorizer, principal, address, &needs);
+        match Vec::from_iter(outcomes)[..] {
+            [Outcome::Allowed] => sure.push(user_text(principal)),
+            [Outcome::Refused] => refused.push(user_text(principal)),
+            _ => unsure.push(user_text(principal)),
+        }
+        let is_own = |grant: &Grant| match &grant.ground {
+            Ground::Rule(rule) => rule.principal == principal,
+            ground => principal == EVERYONE && *ground != Ground::NoRule,
+        };
+        if found.iter().any(is_own) {
+            grants.extend(found);
+        }
     }
-    let users = |is_allowed: bool| -> BTreeSet<&str> {
-        grants.iter().filter(|grant| grant.is_allowed() == is_allowed).map(|grant| grant.principal.as_str()).collect()
+    let mut summary = match sure.first() {
+        Some(&"everyone") if refused.is_empty() && unsure.is_empty() => format!("Everyone may {act}."),
+        Some(&"everyone") => format!("Everyone but {} may {act}.", words::list(refused.iter().chain(&unsure))),
+        Some(_) => format!("{} may {act}.", words::list(sure)),
+        None if unsure.is_empty() => format!("Only super users may {act}."),
+        None => format!("Super users may {act}."),
     };
-    let (allowed, act) = (users(true), act(wanted, of));
-    let list = |users: BTreeSet<&str>| words::list(users.into_iter().map(user_text));
-    let excepted: BTreeSet<&str> =
-        users(false).into_iter().filter(|user| wanted.is_some() && *user != EVERYONE).collect();
-    let summary = match allowed.contains(EVERYONE) {
-        true if excepted.is_empty() => format!("Everyone may {act}."),
-        true => format!("Everyone may {act}, with exceptions for {}.", list(excepted)),
-        false if allowed.is_empty() => format!("Only super users may {act}."),
-        false => format!("{} may {act}.", list(allowed)),
-    };
-    grants.sort_by_key(|grant| !grant.is_allowed());
-    (summary, grants)
+    if !unsure.is_empty() {
+        summary += &format!(" For {}, it depends on the address or on a hidden setting.", words::list(unsure));
+    }
+    (Outcome::Unknown, summary, grants)
 }
 
-fn what_may(authorizer: &Authorizer, principal: &str) -> (String, Vec<Grant>) {
-    let user = user_text(principal);
-    if authorizer.super_users.iter().any(|one| one.to_string() == principal) {
-        return (format!("{user} is a super user, and may do everything."), Vec::new());
+fn what_may(authorizer: &Authorizer, question: &Question<'_>) -> (Outcome, String, Vec<Grant>) {
+    let (principal, user) = (&question.principal, user_text(&question.principal));
+    if authorizer.super_users.iter().any(|one| one.to_string() == *principal) {
+        return (Outcome::Unknown, format!("{user} is a super user, and may do everything."), Vec::new());
     }
+    let mut rules = authorizer.rules_of(principal);
+    rules.retain(|rule| question.address.is_none_or(|address| host::includes(&rule.host, address)));
+    let summary = format!("{} to {user}.", words::subject(rules.len(), "rule", ["applies", "apply"]));
     let mut by_pattern: BTreeMap<&Pattern, Vec<&Rule>> = BTreeMap::new();
-    for rule in authorizer.rules_of(principal) {
+    for rule in rules {
         by_pattern.entry(&rule.pattern).or_default().push(rule);
     }
     let mut grants = Vec::new();
@@ -151,83 +189,49 @@ fn what_may(authorizer: &Authorizer, principal: &str) -> (String, Vec<Grant>) {
             matches!(&grant.ground, Ground::Rule(rule) if rule.pattern == *pattern
                 || (rule.permission == Permission::Deny && rules.iter().any(is_overridden)))
         };
-        grants.extend(judge(authorizer, principal, None, pattern).into_iter().filter(is_news));
+        let operations = Resource::new(pattern.resource_type, "").map_or(&[][..], Resource::operations);
+        let needs = Vec::from_iter(operations.iter().map(|operation| vec![(*operation, pattern.clone())]));
+        grants.extend(judge(authorizer, principal, question.address, &needs).1.into_iter().filter(is_news));
     }
-    let acts: BTreeSet<(u8, String)> = grants.iter().filter(|grant| grant.is_allowed()).map(main_act).collect();
-    let denials = grants.iter().filter(|grant| !grant.is_allowed()).count();
-    let exceptions =
-        if denials == 0 { String::new() } else { format!(", with {}", words::count(denials, "exception")) };
-    let mut shown = acts.iter().map(|(_, act)| act.as_str());
-    let summary = match (shown.next(), shown.next(), shown.count()) {
-        (None, ..) => format!("No rule allows {user} anything."),
-        (Some(first), None, _) => format!("{user} may {first}{exceptions}."),
-        (Some(first), Some(second), 0) => format!("{user} may {first} and {second}{exceptions}."),
-        (Some(first), Some(second), more) => {
-            format!("{user} may {first}, {second} and do {}{exceptions}.", words::count(more, "more thing"))
-        }
-    };
-    (summary, grants)
+    (Outcome::Unknown, summary, grants)
 }
 
-/// Returns the most telling operation of a grant in words, after its rank.
-fn main_act(grant: &Grant) -> (u8, String) {
-    let resources = pattern_text(&grant.pattern);
-    match &grant.ground {
-        Ground::Rule(Rule { operation: Operation::All, .. }) => (0, format!("do everything with {resources}")),
-        Ground::Rule(Rule { operation, .. }) if grant.operations.contains(operation) => {
-            let rank = [Operation::Write, Operation::Read].iter().position(|one| one == operation).unwrap_or(2);
-            (1 + 3 * grant.pattern.resource_type as u8 + rank as u8, act(Some(*operation), &grant.pattern))
-        }
-        _ => (u8::MAX, act(grant.operations.first().copied(), &grant.pattern)),
-    }
-}
-
-/// Judges one operation or all on a pattern. A host gets a verdict of its own only where it differs.
-fn judge(authorizer: &Authorizer, principal: &str, wanted: Option<Operation>, pattern: &Pattern) -> Vec<Grant> {
-    let name = example_of(pattern);
-    let Some(resource) = Resource::new(pattern.resource_type, &name) else { return Vec::new() };
-    let places = authorizer.places(principal);
-    let mut found: BTreeMap<(&str, Ground), Vec<Operation>> = BTreeMap::new();
-    for &operation in resource.operations().iter().filter(|one| wanted.is_none_or(|wanted| wanted == **one)) {
-        let mut elsewhere = None;
-        for &(host, address) in &places {
-            let ground = match authorizer.judge(principal, address, operation, resource) {
-                // A rule for a range also decides for the narrower hosts in it.
-                Verdict::Allowed(rule) | Verdict::Denied(rule) if rule.host != host => continue,
-                Verdict::Allowed(rule) | Verdict::Denied(rule) => Ground::Rule(rule.clone()),
-                Verdict::SuperUser => Ground::SuperUser,
-                verdict if verdict.is_allowed() => Ground::Unmentioned,
-                _ => Ground::NoRule,
-            };
-            if elsewhere.as_ref() != Some(&ground) {
-                elsewhere.get_or_insert_with(|| ground.clone());
-                found.entry((host, ground)).or_default().push(operation);
+/// Judges all needs from an address, or from each address that the rules tell apart. Returns the outcomes that occur.
+fn judge(
+    authorizer: &Authorizer,
+    principal: &str,
+    address: Option<IpAddr>,
+    needs: &[Need],
+) -> (BTreeSet<Outcome>, Vec<Grant>) {
+    let (mut outcomes, mut found) = (BTreeSet::new(), BTreeMap::<_, BTreeSet<Operation>>::new());
+    for (_, address) in address.map_or_else(|| authorizer.places(principal), |address| vec![(ALL_HOSTS, address)]) {
+        let mut worst = Outcome::Allowed;
+        for need in needs {
+            let judged = need.iter().map(|right| (ground_of(authorizer, principal, address, right), right));
+            let (ground, (operation, pattern)) = judged.min_by_key(|one| one.0.outcome()).expect("a need has a right");
+            // The right to any topic nearly always follows from the right to this one, so it is shown only where it decides.
+            if need[0].1.pattern_type != PatternType::Any || worst < ground.outcome() {
+                worst = worst.max(ground.outcome());
+                found.entry((pattern, ground)).or_default().insert(*operation);
             }
         }
+        outcomes.insert(worst);
     }
-    let grant = |((host, ground), operations): ((&str, Ground), Vec<Operation>)| Grant {
+    let grant = |((pattern, ground), operations): ((&Pattern, _), _)| Grant {
         principal: principal.to_owned(),
         pattern: pattern.clone(),
-        host: host.to_owned(),
         operations,
         ground,
     };
-    found.into_iter().map(grant).collect()
+    (outcomes, found.into_iter().map(grant).collect())
 }
 
-/// Returns an operation on resources in words, such as "write to topic orders".
-fn act(operation: Option<Operation>, pattern: &Pattern) -> String {
-    let resources = pattern_text(pattern);
-    match operation {
-        None => format!("use {resources}"),
-        Some(Operation::Write) => format!("write to {resources}"),
-        Some(Operation::DescribeConfigs) => format!("read the settings of {resources}"),
-        Some(Operation::AlterConfigs) => format!("change the settings of {resources}"),
-        Some(
-            one @ (Operation::Read | Operation::Create | Operation::Delete | Operation::Alter | Operation::Describe),
-        ) => {
-            format!("{} {resources}", format!("{one:?}").to_lowercase())
-        }
-        Some(other) => format!("use {other:?} on {resources}"),
+fn ground_of(authorizer: &Authorizer, principal: &str, address: IpAddr, right: &(Operation, Pattern)) -> Ground {
+    match authorizer.judge(principal, address, right.0, &right.1) {
+        Verdict::Allowed(rule) | Verdict::Denied(rule) => Ground::Rule(rule.clone()),
+        Verdict::SuperUser => Ground::SuperUser,
+        verdict if !verdict.is_allowed() => Ground::NoRule,
+        _ if authorizer.allows_unmentioned.is_some() => Ground::Unmentioned,
+        _ => Ground::HiddenDefault,
     }
 }

@@ -6,7 +6,7 @@ use ottla_authorization::host::ALL_HOSTS;
 use ottla_authorization::rule::{ALL_NAMES, EVERYONE};
 use ottla_authorization::{Operation, Pattern, PatternType, Resource, ResourceType, Rule};
 
-use super::{ANYWHERE, Authorizer, example_of, noun, pattern_text, places, user_text};
+use super::{ANYWHERE, Authorizer, example_of, literal, noun, pattern_text, places, user_text};
 use crate::{Severity, words};
 
 /// The sentence that says what a preview stands on.
@@ -91,15 +91,14 @@ fn compare(
     for principal in principals {
         let places = places(before.rules_of(principal).into_iter().chain(changed.iter().copied()));
         for pattern in &patterns {
-            let name = example_of(pattern);
-            let Some(resource) = Resource::new(pattern.resource_type, &name) else { continue };
+            let Some(resource) = Resource::new(pattern.resource_type, "") else { continue };
             verdicts += places.len() * resource.operations().len();
             if VERDICTS_MAX < verdicts {
                 break;
             }
             for &operation in resource.operations() {
                 let both = |address| {
-                    [before, &after].map(|one| one.judge(principal, address, operation, resource).is_allowed())
+                    [before, &after].map(|one| one.judge(principal, address, operation, pattern).is_allowed())
                 };
                 let elsewhere = both(ANYWHERE);
                 for (host, address) in &places {
@@ -131,13 +130,8 @@ fn compare(
 
 /// Returns the patterns of the changed rules, with the resources and the narrower patterns that they cover.
 fn concerned(before: &Authorizer, changed: &[&Rule], activity: &Activity) -> BTreeSet<Pattern> {
-    let literal = |resource_type, name: &String| Pattern {
-        resource_type,
-        pattern_type: PatternType::Literal,
-        name: name.clone(),
-    };
-    let topics = activity.topics.iter().map(|topic| literal(ResourceType::Topic, &topic.name));
-    let groups = activity.groups.iter().map(|group| literal(ResourceType::Group, &group.id));
+    let topics = activity.topics.iter().map(|topic| literal(Resource::Topic(&topic.name)));
+    let groups = activity.groups.iter().map(|group| literal(Resource::Group(&group.id)));
     let covers = |wide: &Pattern, narrow: &Pattern| {
         let is_prefix = wide.pattern_type == PatternType::Prefixed;
         wide.resource_type == narrow.resource_type

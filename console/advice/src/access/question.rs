@@ -1,109 +1,84 @@
-//! Reads a question about access, as people type it.
+//! A question about access, and the rights that a client needs for each task.
 
-use std::collections::BTreeSet;
+use std::net::IpAddr;
 
-use ottla_authorization::resource::CLUSTER_NAME;
-use ottla_authorization::{Operation, Pattern, PatternType, Resource, ResourceType};
+use ottla_authorization::Operation::{
+    self, Alter, AlterConfigs, Create, Delete, Describe, IdempotentWrite, Read, Write,
+};
+use ottla_authorization::{Pattern, PatternType, Resource};
 
-/// The words that carry no meaning between the others.
-const FILLERS: [&str; 14] =
-    ["may", "can", "is", "allowed", "to", "from", "on", "in", "into", "the", "has", "not", "can't", "cannot"];
+use super::literal;
 
-/// A question. With a principal alone it asks what that principal may do, and without one, who may.
+/// A question about who may do what.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Question {
-    /// The principal, such as `User:billing`.
-    pub principal: Option<String>,
-    /// The operation; `None` asks about all.
-    pub operation: Option<Operation>,
-    /// The resource, as a literal pattern.
-    pub resource: Option<Pattern>,
+pub struct Question<'a> {
+    /// The principal, such as `User:billing`. The wildcard asks who may.
+    pub principal: String,
+    /// The client's address; `None` asks about all.
+    pub address: Option<IpAddr>,
+    /// The task; `None` asks for all rights of the principal.
+    pub task: Option<Task<'a>>,
 }
 
-/// Reads "who may write to orders?", "what may billing do?", "may billing read group audit?" or a bare name.
-/// `principals` are the known ones; they tell a user's name from a topic's.
-///
-/// # Errors
-/// A sentence that says which word was not understood.
-pub fn read_question(text: &str, principals: &BTreeSet<&str>) -> Result<Question, String> {
-    let text = text.trim().trim_end_matches('?').trim_end();
-    let of_user =
-        |name: &str| Question { principal: Some(principal(name, principals)), operation: None, resource: None };
-    if text.starts_with("User:") || principals.contains(principal(text, principals).as_str()) {
-        return Ok(of_user(text));
-    }
-    let words = split(text);
-    let is = |word: &str, any: &[&str]| any.iter().any(|one| word.eq_ignore_ascii_case(one));
-    let asks = |word: &str| is(word, &["may", "can", "can't", "cannot", "is"]);
-    match words[..] {
-        [] => Err("The question is empty.".to_owned()),
-        [what, may, name] | [what, may, name, _] if is(what, &["what"]) && asks(may) => Ok(of_user(name)),
-        [who, ref rest @ ..] if is(who, &["who"]) => request(None, rest),
-        [why, may, name, ref rest @ ..] if is(why, &["why"]) && asks(may) => {
-            request(Some(principal(name, principals)), rest)
+/// Something that a client wants to do. The first name is always the topic's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Task<'a> {
+    /// Reads a topic, as a member of this group or without one.
+    Consume(&'a str, Option<&'a str>),
+    /// Writes to a topic, with this transactional id or without one.
+    Produce(&'a str, Option<&'a str>),
+    /// Creates a topic.
+    Create(&'a str),
+    /// Deletes a topic.
+    Delete(&'a str),
+    /// Changes a topic's settings.
+    Configure(&'a str),
+    /// Adds or removes rules.
+    ChangeRules,
+}
+
+/// Rights of which a client needs one. A pattern of the type `Any` stands for at least one resource.
+pub(super) type Need = Vec<(Operation, Pattern)>;
+
+impl Task<'_> {
+    /// Returns the task in words, such as "consume topic orders in group billing".
+    pub(super) fn text(self) -> String {
+        match self {
+            Task::Consume(topic, Some(group)) => format!("consume topic {topic} in group {group}"),
+            Task::Consume(topic, None) => format!("read topic {topic} without a group"),
+            Task::Produce(topic, Some(id)) => format!("produce to topic {topic} with transactional id {id}"),
+            Task::Produce(topic, None) => format!("produce to topic {topic}"),
+            Task::Create(topic) => format!("create topic {topic}"),
+            Task::Delete(topic) => format!("delete topic {topic}"),
+            Task::Configure(topic) => format!("change the settings of topic {topic}"),
+            Task::ChangeRules => "change the rules".to_owned(),
         }
-        [may, name, ref rest @ ..] if asks(may) => request(Some(principal(name, principals)), rest),
-        _ => request(None, &words),
     }
-}
 
-/// Splits a text into words. Double quotes keep a name with spaces together.
-fn split(text: &str) -> Vec<&str> {
-    let parts = text.split(['"', '“', '”']).enumerate();
-    parts
-        .flat_map(|(place, part)| if place % 2 == 1 { vec![part] } else { part.split_whitespace().collect() })
-        .collect()
-}
-
-/// Returns the principal that a name stands for. A user with a certificate may be named without `CN=`.
-fn principal(name: &str, known: &BTreeSet<&str>) -> String {
-    let [plain, certified] = ["User:", "User:CN="].map(|prefix| format!("{prefix}{name}"));
-    match name {
-        "everyone" | "anyone" => "User:*".to_owned(),
-        _ if name.starts_with("User:") || known.contains(name) => name.to_owned(),
-        _ if !known.contains(plain.as_str()) && known.contains(certified.as_str()) => certified,
-        _ => plain,
-    }
-}
-
-/// Reads words such as "write to topic orders". The last one is always the name, so a topic may be called "read".
-fn request(principal: Option<String>, words: &[&str]) -> Result<Question, String> {
-    let (name, before) = words.split_last().ok_or("The question names no topic, group or cluster.")?;
-    let (mut operation, mut kind) = (None, None);
-    for word in before.iter().map(|word| word.to_lowercase()).filter(|word| !FILLERS.contains(&word.as_str())) {
-        match (word.as_str(), operation_of(&word)) {
-            ("topic", _) => kind = Some(ResourceType::Topic),
-            ("group", _) => kind = Some(ResourceType::Group),
-            ("transactional" | "transaction" | "id", _) => kind = Some(ResourceType::TransactionalId),
-            ("use" | "access" | "consumer", _) => {}
-            ("join", _) => (operation, kind) = (Some(Operation::Read), Some(ResourceType::Group)),
-            (_, Some(found)) => operation = Some(found),
-            (_, None) => {
-                return Err(format!("The word \"{word}\" is not an operation, such as read, write or delete."));
+    /// Returns all that the brokers check when a client does this.
+    pub(super) fn needs(self) -> Vec<Need> {
+        let right = |operation, resource| (operation, literal(resource));
+        // A client first looks up the leader or the coordinator, which takes Describe.
+        let using = |operation, resource| [Describe, operation].map(|one| vec![right(one, resource)]);
+        let or_cluster = |own, topic, wide| vec![right(own, Resource::Topic(topic)), right(wide, Resource::Cluster)];
+        match self {
+            Task::Consume(topic, group) => {
+                let resources = [Resource::Topic(topic)].into_iter().chain(group.map(Resource::Group));
+                resources.flat_map(|resource| using(Read, resource)).collect()
             }
+            Task::Produce(topic, Some(id)) => {
+                [using(Write, Resource::Topic(topic)), using(Write, Resource::TransactionalId(id))].concat()
+            }
+            Task::Produce(topic, None) => {
+                // Producers are idempotent by default, so they ask for a producer id.
+                let mut producer_id = or_cluster(Write, topic, IdempotentWrite);
+                producer_id[0].1.pattern_type = PatternType::Any;
+                using(Write, Resource::Topic(topic)).into_iter().chain([producer_id]).collect()
+            }
+            Task::Create(topic) => vec![or_cluster(Create, topic, Create)],
+            Task::Delete(topic) => vec![or_cluster(Describe, topic, Delete), or_cluster(Delete, topic, Delete)],
+            Task::Configure(topic) => vec![vec![right(AlterConfigs, Resource::Topic(topic))]],
+            Task::ChangeRules => vec![vec![right(Alter, Resource::Cluster)]],
         }
-    }
-    let (resource_type, name) = match kind {
-        None if *name == "cluster" || *name == CLUSTER_NAME => (ResourceType::Cluster, CLUSTER_NAME),
-        _ => (kind.unwrap_or(ResourceType::Topic), *name),
-    };
-    let supported = Resource::new(resource_type, name).map_or(&[][..], Resource::operations);
-    if let Some(operation) = operation.filter(|operation| !supported.contains(operation)) {
-        let supported: Vec<String> = supported.iter().map(|one| format!("{one:?}")).collect();
-        let noun = super::noun(resource_type);
-        return Err(format!("A {noun} has no operation {operation:?}. It has {}.", supported.join(", ")));
-    }
-    let resource = Pattern { resource_type, pattern_type: PatternType::Literal, name: name.to_owned() };
-    Ok(Question { principal, operation, resource: Some(resource) })
-}
-
-fn operation_of(word: &str) -> Option<Operation> {
-    match word {
-        "produce" | "send" | "publish" | "writes" => Some(Operation::Write),
-        "consume" | "fetch" | "reads" => Some(Operation::Read),
-        "see" | "list" => Some(Operation::Describe),
-        "change" | "administer" => Some(Operation::Alter),
-        "configure" => Some(Operation::AlterConfigs),
-        _ => Operation::named(word).filter(|operation| *operation != Operation::All),
     }
 }

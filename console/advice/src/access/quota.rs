@@ -1,8 +1,9 @@
-//! Says what a new quota would do to clients.
+//! Writes and reads limits, and says what a new quota would do to clients.
 
 use std::collections::BTreeMap;
 
 use ottla_authorization::{Operation, Resource};
+use ottla_text::{number, size};
 
 use super::{Activity, Authorizer};
 use crate::{Severity, words};
@@ -10,21 +11,29 @@ use crate::{Severity, words};
 const PRODUCED: &str = "producer_byte_rate";
 const CONSUMED: &str = "consumer_byte_rate";
 
-/// Parses a number with an optional binary unit, such as `10MiB`.
-pub fn read_limit(text: &str) -> Option<f64> {
-    let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("", 1)];
-    let (number, unit) = units.into_iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;
-    number.trim().parse::<f64>().ok().filter(|number| number.is_finite()).map(|number| number * f64::from(unit))
-}
-
 /// Returns a limit with its unit, such as "10 MiB/s".
 pub fn quota_text(key: &str, value: f64) -> String {
     match key {
         PRODUCED | CONSUMED => format!("{}/s", words::bytes(value)),
-        "request_percentage" => format!("{value} %"),
-        "controller_mutation_rate" => format!("{value} partitions/s"),
-        "connection_creation_rate" => format!("{value} connections/s"),
-        _ => value.to_string(),
+        _ => format!("{value} {}", unit(key)).trim_end().to_owned(),
+    }
+}
+
+/// Reads a limit as [`quota_text`] writes it. Only a byte rate must have its unit, because the others have just one.
+pub fn read_quota(key: &str, text: &str) -> Option<f64> {
+    let value = match key {
+        PRODUCED | CONSUMED => size::parse_rate(text)? as f64,
+        _ => number::ungrouped(text.trim().strip_suffix(unit(key)).unwrap_or(text)).trim().parse().ok()?,
+    };
+    (value.is_finite() && 0.0 < value).then_some(value)
+}
+
+fn unit(key: &str) -> &'static str {
+    match key {
+        "request_percentage" => "%",
+        "controller_mutation_rate" => "partitions/s",
+        "connection_creation_rate" => "connections/s",
+        _ => "",
     }
 }
 

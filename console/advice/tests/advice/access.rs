@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use ottla_advice::access::{
-    ActiveGroup, ActiveTopic, Activity, Authorizer, Ground, answer, inspect_change, inspect_quota, read_question,
-    rule_text, summary,
+    ActiveGroup, ActiveTopic, Activity, Answer, Authorizer, Class, Ground, Outcome, Question, Task, answer,
+    inspect_change, inspect_quota, quota_text, read_principal, read_quota, rule_text, summary, user_text,
 };
 use ottla_authorization::{Operation, Pattern, PatternType, Permission, ResourceType, Rule};
 use ottla_vocabulary::Principal;
@@ -40,7 +40,8 @@ fn shop() -> Authorizer {
         "allow ada Alter cluster kafka-cluster",
     ];
     let mut authorizer = Authorizer::new(rules.map(rule));
-    authorizer.allows_unmentioned = Some(false);
+    (authorizer.class, authorizer.allows_unmentioned, authorizer.hides_super_users) =
+        (Class::Standard, Some(false), false);
     authorizer.super_users.insert(Principal::new("User", "root"));
     authorizer
 }
@@ -59,68 +60,106 @@ fn activity() -> Activity {
     }
 }
 
-/// Returns the sentence, and then the ground of each verdict.
-fn ask(authorizer: &Authorizer, text: &str) -> Vec<String> {
-    let found = match read_question(text, &authorizer.principals()) {
-        Ok(question) => answer(authorizer, &question),
-        Err(why) => return vec![why],
-    };
-    let grounds = found.grants.iter().map(|grant| match &grant.ground {
-        Ground::Rule(rule) => rule_text(rule),
-        other => format!("{other:?}"),
-    });
-    std::iter::once(found.summary.clone()).chain(grounds).collect()
+/// Asks for a user, who may be followed by an address.
+fn ask(authorizer: &Authorizer, who: &str, task: impl Into<Option<Task<'static>>>) -> Answer {
+    let (user, address) = who.split_once(' ').unwrap_or((who, ""));
+    answer(authorizer, &Question { principal: read_principal(user), address: address.parse().ok(), task: task.into() })
+}
+
+fn standard(rules: &[&str]) -> Authorizer {
+    let mut authorizer = Authorizer::new(rules.iter().copied().map(rule));
+    authorizer.class = Class::Standard;
+    authorizer
+}
+
+const PRODUCE: Task<'static> = Task::Produce("orders", None);
+
+#[test]
+fn an_answer_judges_every_right_of_a_task() {
+    let check = |who, task, expected: &str| assert_eq!(ask(&shop(), who, task).summary, expected);
+    check(
+        "billing",
+        Task::Consume("orders", Some("billing")),
+        "Yes, billing may consume topic orders in group billing.",
+    );
+    check(
+        "billing",
+        Task::Consume("orders", Some("audit")),
+        "No, billing may not consume topic orders in group audit: no rule allows Read and Describe on group audit.",
+    );
+    check("intern", PRODUCE, "No, intern may not produce to topic orders: a rule denies Write on topic orders.");
+    check("batch", PRODUCE, "It depends on the client's address whether batch may produce to topic orders.");
+    check("batch 10.1.1.1", PRODUCE, "Yes, batch may produce to topic orders from 10.1.1.1.");
+    check("root", Task::Delete("orders"), "Yes, root may delete topic orders.");
+    let partly = "CN=shop may produce to topic orders. For batch, it depends on the address or on a hidden setting.";
+    check("*", PRODUCE, partly);
+    check("*", Task::Delete("orders"), "Only super users may delete topic orders.");
+    check("*", Task::Consume("news", None), "Everyone but intern may read topic news without a group.");
+    check("*", Task::ChangeRules, "ada may change the rules.");
+    assert_eq!(summary(Some(&shop())), "9 rules decide what 5 users may do.");
 }
 
 #[test]
-fn an_answer_names_the_rule_that_decides() {
-    let check = |text: &str, expected: &[&str]| assert_eq!(ask(&shop(), text), expected, "{text}");
-    let (batch, denial) = ("Allow batch Write on topic orders from 10.0.0.0/8", "Deny intern Write on all topics");
-    let prefix = "Allow CN=shop Write on topics that start with ord";
-    check("Who may write to orders?", &["CN=shop and batch may write to topic orders.", prefix, batch, denial]);
-    check("who can delete the topic orders", &["Only super users may delete topic orders."]);
-    let news = ["Allow everyone Read on topic news", "Deny intern Read on topic news"];
-    check("who may read news", &["Everyone may read topic news, with exceptions for intern.", news[0], news[1]]);
-    check("may shop produce to orders?", &["Yes, CN=shop may write to topic orders.", prefix]);
-    check("may shop describe orders?", &["Yes, CN=shop may describe topic orders.", prefix]);
-    check("why can't intern write to orders", &["No, a rule forbids intern to write to topic orders.", denial]);
-    check(
-        "may billing write orders",
-        &["No, there is no rule that allows billing to write to topic orders.", "NoRule"],
-    );
-    check(
-        "may batch write orders",
-        &["Yes, batch may write to topic orders, but only from 10.0.0.0/8.", "NoRule", batch],
-    );
-    check("who may alter the cluster", &["ada may alter the cluster.", "Allow ada Alter on the cluster"]);
-    check("what may root do", &["root is a super user, and may do everything."]);
-    let billing = ["Allow billing Read on topic orders", "Allow billing Read on group billing"];
-    let sentence = "billing may read topic news, read topic orders and do 1 more thing.";
-    check("what may billing do?", &[sentence, news[0], billing[0], billing[1]]);
-    check("billing", &[sentence, news[0], billing[0], billing[1]]);
-    check("who may eat orders", &["The word \"eat\" is not an operation, such as read, write or delete."]);
-    assert_eq!(ask(&shop(), "what may intern do").iter().filter(|line| *line == denial).count(), 2, "also for orders");
-    assert!(ask(&shop(), "who may write to group billing")[0].starts_with("A group has no operation Write."));
-    assert_eq!(summary(Some(&shop())), "9 rules decide what 5 users may do.");
+fn a_users_rights_name_the_rules_that_decide() {
+    let rules = |who| {
+        let grounds = ask(&shop(), who, None).grants.into_iter().map(|grant| grant.ground);
+        Vec::from_iter(grounds.map(|ground| if let Ground::Rule(rule) = ground { rule_text(&rule) } else { panic!() }))
+    };
+    let own = ["Allow billing Read on topic orders", "Allow billing Read on group billing"];
+    assert_eq!(rules("billing"), ["Allow everyone Read on topic news", own[0], own[1]]);
+    let denials = rules("intern").into_iter().filter(|rule| rule == "Deny intern Write on all topics");
+    assert_eq!(denials.count(), 2, "also for orders");
+    assert_eq!(ask(&shop(), "billing", None).summary, "3 rules apply to billing.");
+    assert_eq!(ask(&shop(), "root", None).summary, "root is a super user, and may do everything.");
 }
 
 #[test]
 fn a_denied_part_of_a_range_does_not_hide_the_rest() {
     let hosts = ["allow a Read topic t 10.0.0.0/8", "deny a Read topic t 10.0.0.0/24", "deny a Read topic t 10.0.1.0"];
-    let found = ask(&Authorizer::new(hosts.map(rule)), "may a read t");
-    assert_eq!((&*found[0], found.len()), ("Yes, a may read topic t, but only from 10.0.0.0/8.", 5), "{found:?}");
-    let covered = Authorizer::new(["allow a Read topic t 10.0.0.1", "deny a Read topic t 0.0.0.0/0"].map(rule));
-    assert!(ask(&covered, "may a read t")[0].starts_with("No, a rule forbids"));
+    let found = ask(&standard(&hosts), "a", Task::Consume("t", None));
+    assert!(found.summary.starts_with("It depends on the client's address") && found.grants.len() == 4, "{found:?}");
+    let covered = standard(&["allow a Read topic t 10.0.0.1", "deny a Read topic t 0.0.0.0/0"]);
+    assert!(ask(&covered, "a", Task::Consume("t", None)).summary.starts_with("Unless a is a super user, a may not"));
+}
+
+#[test]
+fn an_open_topic_does_not_always_give_a_producer_its_id() {
+    let mut authorizer = standard(&["allow a Read topic h…", "allow a Alter cluster kafka-cluster"]);
+    (authorizer.allows_unmentioned, authorizer.hides_super_users) = (Some(true), false);
+    assert!(ask(&authorizer, "b", PRODUCE).summary.ends_with("no rule allows Write on any topic."));
+}
+
+#[test]
+fn only_the_standard_authorizer_is_predicted() {
+    for class in [Class::Unknown, Class::Other("OpaAuthorizer".to_owned())] {
+        let mut authorizer = shop();
+        authorizer.class = class;
+        let found = ask(&authorizer, "CN=shop", PRODUCE);
+        assert!(found.outcome == Outcome::Unknown && found.summary.starts_with("That cannot be known"), "{found:?}");
+    }
+}
+
+#[test]
+fn principals_and_limits_are_read_as_they_are_written() {
+    for principal in ["User:ivan", "User:*", "User:everyone", "User:user:a", "User:Group:a", "Group:a", "User:a:b"] {
+        assert_eq!(read_principal(user_text(principal)), principal);
+    }
+    let keys = ["producer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate"];
+    for (key, value) in keys.into_iter().zip([10_485_760.0, 50.0, 0.5, 1200.0]) {
+        assert_eq!(read_quota(key, &quota_text(key, value)), Some(value));
+    }
+    for (key, wrong) in [(0, "1000"), (0, "0 B/s"), (0, "50 %"), (1, "5 MiB"), (1, "inf"), (2, "5 connections/s")] {
+        assert_eq!(read_quota(keys[key], wrong), None, "{wrong}");
+    }
 }
 
 #[test]
 fn a_hidden_default_is_never_guessed() {
-    let mut authorizer = Authorizer::new([rule("allow billing Read topic orders")]);
-    authorizer.allows_unmentioned = None;
-    let found = answer(&authorizer, &read_question("who may write to audit", &BTreeSet::new()).unwrap());
-    assert_eq!(found.summary, "No rule covers topic audit, so it may be open to everyone.");
+    let authorizer = standard(&["allow billing Read topic orders"]);
+    let found = ask(&authorizer, "billing", Task::Consume("orders", Some("audit")));
+    assert!(found.outcome == Outcome::Unknown && found.summary.contains("hidden setting"), "{found:?}");
     assert!(found.notes[1].contains("allow.everyone.if.no.acl.found"), "{:?}", found.notes);
-    assert_eq!(ask(&authorizer, "who may write to orders"), ["Only super users may write to topic orders."]);
+    assert_eq!(ask(&authorizer, "*", PRODUCE).summary, "Only super users may produce to topic orders.");
     assert!(preview(&authorizer, "-allow billing Read topic orders")[0].contains("billing would be refused Read"));
     let first_rule = preview(&authorizer, "+allow billing Read topic news");
     assert!(first_rule.last().unwrap().starts_with("Unknown: Only if allow.everyone"), "{first_rule:?}");

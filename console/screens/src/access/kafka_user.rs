@@ -91,7 +91,7 @@ pub(super) fn plan_quotas(
     }
 }
 
-fn kafka_spec(call: &Call) -> Option<KafkaSpec> {
+pub(super) fn kafka_spec(call: &Call) -> Option<KafkaSpec> {
     Some(KafkaSpec::decode(&call.cluster.platform()?.facts().kafka.as_ref()?.spec()))
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_advice::access::{inspect_quota, read_limit};
+use ottla_advice::access::{inspect_quota, quota_text, read_quota};
 use ottla_client::admin::quotas::{CLIENT_ID, IP, QuotaChanges, QuotaEntity, USER};
 use ottla_client::{Admin, Effect};
 use ottla_console_cluster::journal::{Change, Difference, Subject, Undo};
@@ -10,24 +10,38 @@ use ottla_console_cluster::{Action, Call, Operation, Outcome, Preview, Problem, 
 use serde::Deserialize;
 use ts_rs::TS;
 
-use super::{activity, admit_hidden, kafka_user, may_look_again, option, read_rules};
+use super::rule::check_principal;
+use super::{LOOK_PAUSE, LOOKS_MAX, activity, admit_hidden, kafka_user, option, read_rules};
 use crate::through_resource;
 
 /// The input of `quotas`.
-#[derive(Debug, Deserialize, TS)]
+#[derive(Clone, Debug, Deserialize, TS)]
 pub(super) struct QuotasInput {
     /// A name for `user`, `client-id` or `ip`; `null` stands for the default of that type.
     entity: BTreeMap<String, Option<String>>,
-    /// The limits by key, such as `10MiB`; `null` removes one.
+    /// The limits by key, such as `10 MiB/s`; `null` removes one.
     limits: BTreeMap<String, Option<String>>,
 }
 
 pub(super) async fn route(call: &Call) -> Result<Reply, Problem> {
     let action: Action<QuotasInput> = call.json()?;
-    Ok(Reply::json(&Box::pin(change_quotas(call, &action, &action.input.entity, &action.input.limits)).await?))
+    let QuotasInput { mut entity, mut limits } = action.input.clone();
+    for (key, text) in limits.iter_mut().filter_map(|(key, text)| Some((key, text.as_mut()?))) {
+        let example = quota_text(key, if key.ends_with("byte_rate") { 1024.0 * 1024.0 } else { 50.0 });
+        let invalid = Problem::invalid(key, "must be a positive limit in its unit", text, format!("Try {example}."));
+        *text = read_quota(key, text).ok_or(invalid)?.to_string();
+    }
+    // A quota that matches nobody can still be removed.
+    if limits.values().any(Option::is_some) {
+        for (kind, name) in entity.iter_mut().filter_map(|(kind, name)| Some((kind, name.as_mut()?))) {
+            *name = read_name(kind, name)?;
+        }
+    }
+    Ok(Reply::json(&Box::pin(change_quotas(call, &action, &entity, &limits)).await?))
 }
 
-/// Previews or applies a change to the quotas of an entity. The details are the id of its entry in the journal.
+/// Previews or applies a change to the quotas of an entity. The limits are plain numbers, as the journal has them.
+/// The details are the id of the change's entry there.
 pub(crate) async fn change_quotas<Input: Sync>(
     call: &Call,
     action: &Action<Input>,
@@ -40,11 +54,9 @@ pub(crate) async fn change_quotas<Input: Sync>(
     let before = limits_of(&mut admin, entity).await?;
     changes.retain(|key, value| before.get(key) != value.as_ref());
     let who = entity_text(entity);
-    let mut preview = Preview::new(call, format!("Change the quotas of {who}")).requires(
-        allowed,
-        Operation::AlterConfigs,
-        "the cluster",
-    );
+    let mut preview = Preview::new(call, format!("Change the quotas of {who}"))
+        .stands_on(Vec::from_iter(changes.keys().map(|key| before.get(key).map(f64::to_string))))
+        .requires(allowed, Operation::AlterConfigs, "the cluster");
     let mut change = None;
     if changes.is_empty() {
         preview = preview.refused("No limit differs from the present one.", "Type a limit, or clear one.");
@@ -92,6 +104,17 @@ fn principal_of(entity: &QuotaEntity) -> Option<String> {
     entity.get(USER)?.as_ref().map(|name| format!("User:{name}"))
 }
 
+/// Returns a name as brokers compare it, which is a user's without `User:`.
+fn read_name(kind: &str, typed: &str) -> Result<String, Problem> {
+    let name = match kind {
+        USER => check_principal("entity", typed)?.strip_prefix("User:").map(str::to_owned),
+        _ => Some(typed.to_owned()),
+    };
+    let remedy = "Quotas have no patterns. To limit all, choose each user, client id or address without a quota.";
+    let invalid = || Problem::invalid("entity", "must be one user, client id or address", typed, remedy);
+    name.filter(|name| !name.ends_with('*') && name != "<default>").ok_or_else(invalid)
+}
+
 fn read_changes(entity: &QuotaEntity, limits: &BTreeMap<String, Option<String>>) -> Result<QuotaChanges, Problem> {
     let is_valid = |(kind, name): (&String, &Option<String>)| {
         [USER, CLIENT_ID, IP].contains(&kind.as_str()) && name.as_ref().is_none_or(|name| !name.is_empty())
@@ -101,10 +124,8 @@ fn read_changes(entity: &QuotaEntity, limits: &BTreeMap<String, Option<String>>)
         return Err(Problem::invalid("entity", rule, &entity_text(entity), "Type a name."));
     }
     let number = |(key, text): (&String, &Option<String>)| {
-        let value = text.as_deref().map(|text| {
-            let invalid = || Problem::invalid(key, "must be a positive number", text, "Type one such as 50 or 10 MiB.");
-            read_limit(text.trim()).filter(|value| 0.0 < *value).ok_or_else(invalid)
-        });
+        let invalid = |text| Problem::invalid(key, "must be a number", text, "Set the quota by hand.");
+        let value = text.as_deref().map(|text| text.parse().map_err(|_| invalid(text)));
         Ok((key.clone(), value.transpose()?))
     };
     limits.iter().map(number).collect()
@@ -123,7 +144,7 @@ async fn with_consequences(
     let active = activity(&view);
     for (key, limit) in changes {
         let (severity, text) = inspect_quota(key, *limit, principal.as_deref().zip(rules.as_ref()), &active);
-        preview = preview.consequence(severity.into(), text);
+        preview = preview.measurement(severity.into(), text);
     }
     Ok(admit_hidden(&view, preview))
 }
@@ -154,14 +175,12 @@ async fn write(admin: &mut Admin, entity: &QuotaEntity, changes: &QuotaChanges, 
 
 /// Waits briefly until a broker has the change, so that the page reads it.
 async fn is_in_effect(admin: &mut Admin, entity: &QuotaEntity, changes: &QuotaChanges) -> bool {
-    let mut looks = 0;
-    while let Ok(limits) = limits_of(admin, entity).await {
+    for _ in 0..LOOKS_MAX {
+        let Ok(limits) = limits_of(admin, entity).await else { break };
         if changes.iter().all(|(key, value)| limits.get(key) == value.as_ref()) {
             return true;
         }
-        if !may_look_again(&mut looks).await {
-            break;
-        }
+        tokio::time::sleep(LOOK_PAUSE).await;
     }
     false
 }

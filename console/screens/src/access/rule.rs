@@ -2,11 +2,13 @@
 
 use std::net::IpAddr;
 
-use ottla_advice::access::{Question, pattern_text, rule_text, user_text};
+use ottla_advice::access::{pattern_text, read_principal, rule_text, user_text};
 use ottla_client::authorization::host::{ALL_HOSTS, Range};
 use ottla_client::authorization::resource::CLUSTER_NAME;
+use ottla_client::authorization::rule::{ALL_NAMES, EVERYONE};
 use ottla_client::authorization::{Operation, Pattern, PatternType, Permission, Resource, ResourceType, Rule};
 use ottla_console_cluster::{Problem, command};
+use ottla_vocabulary::TopicName;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -35,7 +37,7 @@ pub(super) struct RuleRow {
     text: String,
     user: String,
     resources: String,
-    form: RuleForm,
+    pub(super) form: RuleForm,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -49,7 +51,7 @@ enum ResourceKind {
     User,
 }
 
-/// Each kind with Kafka's type, and its option of `ottla acls`.
+/// Each kind, in the same order, with Kafka's type, and its option of `ottla acls`.
 const KINDS: [(ResourceKind, ResourceType, &str); 6] = [
     (ResourceKind::Topic, ResourceType::Topic, "topic"),
     (ResourceKind::Group, ResourceType::Group, "group"),
@@ -64,23 +66,9 @@ fn kind_of(wanted: ResourceType) -> (ResourceKind, ResourceType, &'static str) {
 }
 
 impl RuleForm {
-    /// Returns a form with what a question has named.
-    pub(super) fn granting(question: &Question) -> RuleForm {
-        let resource = question.resource.as_ref();
-        RuleForm {
-            principal: question.principal.as_deref().map(user_text).unwrap_or_default().to_owned(),
-            is_denial: false,
-            operations: vec![format!("{:?}", question.operation.unwrap_or(Operation::Describe))],
-            kind: resource.map_or(ResourceKind::Topic, |pattern| kind_of(pattern.resource_type).0),
-            name: resource.map(|pattern| pattern.name.clone()).unwrap_or_default(),
-            is_prefix: false,
-            host: String::new(),
-        }
-    }
-
     /// Returns the rules exactly as they are written. An existing rule may be one that [`RuleForm::new_rules`] refuses.
     pub(super) fn existing_rules(&self) -> Result<Vec<Rule>, Problem> {
-        let (_, resource_type, _) = KINDS.into_iter().find(|(kind, ..)| *kind == self.kind).unwrap_or(KINDS[0]);
+        let resource_type = KINDS[self.kind as usize].1;
         let pattern_type = if self.is_prefix { PatternType::Prefixed } else { PatternType::Literal };
         let rule = |name: &String| {
             let unknown =
@@ -98,29 +86,20 @@ impl RuleForm {
 
     /// Completes what was typed, and refuses rules that could never match.
     pub(super) fn new_rules(&self) -> Result<Vec<Rule>, Problem> {
-        let (typed, host) = (self.principal.trim(), Some(self.host.trim()).filter(|host| !host.is_empty()));
-        let principal = match typed {
-            "" | "User:" => return Err(Problem::invalid("principal", "must name a user", typed, "Type a name, or *.")),
-            "everyone" => "User:*".to_owned(),
-            _ if typed.starts_with("User:") => typed.to_owned(),
-            _ => format!("User:{typed}"),
+        let (kind, typed) = (KINDS[self.kind as usize].1, self.name.trim());
+        let name = match kind {
+            ResourceType::Cluster => CLUSTER_NAME.to_owned(),
+            _ if typed == ALL_NAMES && !self.is_prefix => ALL_NAMES.to_owned(),
+            // Brokers compare this resource with the whole principal.
+            ResourceType::User => check_principal("name", typed)?.replace(EVERYONE, ALL_NAMES),
+            _ => check_name("name", kind, typed)?.to_owned(),
         };
-        let host = host.unwrap_or(ALL_HOSTS);
-        if host != ALL_HOSTS && host.parse::<IpAddr>().is_err() && Range::parse(host).is_err() {
-            let remedy = "Brokers know clients only by their address. Leave it empty for all.";
-            return Err(Problem::invalid("host", "must be an IP address or a range", host, remedy));
-        }
-        let is_cluster = self.kind == ResourceKind::Cluster;
-        let (name, is_prefix) =
-            (if is_cluster { CLUSTER_NAME } else { self.name.trim() }, self.is_prefix && !is_cluster);
-        if name.is_empty() || (name.contains('*') && (is_prefix || name != "*") && self.kind == ResourceKind::Topic) {
-            let remedy = "For all names, type * alone. For a prefix, leave out the star.";
-            return Err(Problem::invalid("name", "must be a name, a prefix or *", name, remedy));
-        }
-        let form = RuleForm { principal, host: host.to_owned(), name: name.to_owned(), is_prefix, ..self.clone() };
+        let (principal, host) = (check_principal("principal", &self.principal)?, read_host(self.host.trim())?);
+        let is_prefix = self.is_prefix && kind != ResourceType::Cluster && name != ALL_NAMES;
+        let form = RuleForm { principal, host, name, is_prefix, ..self.clone() };
         let rules = form.existing_rules()?;
         let fits = |rule: &Rule| {
-            let supported = Resource::new(rule.pattern.resource_type, name).map(Resource::operations);
+            let supported = Resource::new(kind, typed).map(Resource::operations);
             rule.operation == Operation::All || supported.is_some_and(|all| all.contains(&rule.operation))
         };
         if rules.is_empty() || !rules.iter().all(fits) {
@@ -128,6 +107,44 @@ impl RuleForm {
             return Err(Problem::invalid("operations", rule, &self.operations.join(", "), "Choose from the list."));
         }
         Ok(rules)
+    }
+}
+
+/// Reads the principal of a new rule or quota. It refuses lists and patterns, which brokers would take as one name.
+pub(super) fn check_principal(field: &str, typed: &str) -> Result<String, Problem> {
+    let principal = read_principal(typed);
+    // Brokers write a certificate's subject with commas, but without spaces after them.
+    let is_subject = principal.contains('=') && !principal.replace("\\,", "").contains(", ");
+    if principal.ends_with(':') || (principal.contains(['*', ',']) && !is_subject && principal != EVERYONE) {
+        let remedy = "Type one whole name. Write a certificate's subject like CN=shop,O=example.";
+        return Err(Problem::invalid(field, "must name one user", typed, remedy));
+    }
+    Ok(principal)
+}
+
+/// Refuses a name that no topic can have, and lists and patterns for all kinds of resources.
+pub(super) fn check_name<'a>(field: &str, kind: ResourceType, name: &'a str) -> Result<&'a str, Problem> {
+    if name.is_empty() || name.contains(['*', ',']) {
+        let remedy = "Type one name. A rule can also match a prefix, without a star, or all names with * alone.";
+        return Err(Problem::invalid(field, "must be one name, without * or commas", name, remedy));
+    }
+    if kind == ResourceType::Topic && TopicName::new(name).is_err() {
+        return Err(Problem::invalid(field, "must be a topic's name", name, "Use letters, digits, ., _ and -."));
+    }
+    Ok(name)
+}
+
+/// Writes an address as Apache Kafka does, which compares it as text.
+fn read_host(host: &str) -> Result<String, Problem> {
+    match host.parse().map(|address: IpAddr| address.to_canonical()) {
+        _ if ["", ALL_HOSTS, "any address"].contains(&host) => Ok(ALL_HOSTS.to_owned()),
+        Ok(IpAddr::V4(one)) if !one.is_unspecified() => Ok(one.to_string()),
+        Ok(IpAddr::V6(one)) if !one.is_unspecified() => Ok(one.segments().map(|part| format!("{part:x}")).join(":")),
+        _ if Range::parse(host).is_ok() => Ok(host.to_owned()),
+        _ => {
+            let remedy = "Brokers know clients only by their address. Leave it empty for all.";
+            Err(Problem::invalid("host", "must be a client's IP address or a range", host, remedy))
+        }
     }
 }
 
@@ -200,8 +217,25 @@ mod tests {
             check(json!({"principal": "*", "isDenial": true, "operations": ["Alter"], "kind": "cluster"})).unwrap(),
             "ottla acls add --deny-principal 'User:*' --operation Alter --whole-cluster"
         );
-        assert_eq!(&*check(json!({"name": "orders*"})).unwrap_err(), "name");
-        assert_eq!(&*check(json!({"host": "localhost"})).unwrap_err(), "host");
+        for (fields, part) in [
+            (json!({"principal": "user: ivan"}), "principal User:ivan "),
+            (json!({"principal": "CN=*.shop,O=a"}), "'User:CN=*.shop,O=a'"),
+            (json!({"principal": "system:shop"}), "User:system:shop"),
+            (json!({"host": "::1"}), "--host 0:0:0:0:0:0:0:1"),
+            (json!({"kind": "user", "name": "ivan", "operations": ["CreateTokens"]}), "--user-principal User:ivan"),
+        ] {
+            assert!(check(fields.clone()).unwrap().contains(part), "{fields}");
+        }
+        for (field, kind, values) in [
+            ("name", "topic", &["orders*", "orders, payments", "my orders", ""][..]),
+            ("name", "group", &["bill*", "billing,audit"]),
+            ("host", "topic", &["localhost", "0.0.0.0", "10.0.0.*"]),
+            ("principal", "topic", &["", "user:", "iv*", "ada, ivan", "CN=a, O=b"]),
+        ] {
+            for value in values {
+                assert_eq!(&*check(json!({"kind": kind, field: value})).unwrap_err(), field, "{value}");
+            }
+        }
         assert_eq!(&*check(json!({"kind": "group", "operations": ["Write"]})).unwrap_err(), "operations");
     }
 }

@@ -1,6 +1,6 @@
 //! Adds and removes the rules of one principal: at the brokers, or in its KafkaUser.
 
-use ottla_advice::access::{BASIS, inspect_change, rule_text, user_text};
+use ottla_advice::access::{Activity, BASIS, inspect_change, rule_text, user_text};
 use ottla_client::Admin;
 use ottla_client::admin::acls::{ALL, exactly};
 use ottla_client::authorization::{Filter, Rule};
@@ -10,7 +10,7 @@ use serde::Deserialize;
 use ts_rs::TS;
 
 use super::rule::{RuleForm, commands};
-use super::{activity, admit_hidden, kafka_user, may_look_again, read_rules};
+use super::{LOOK_PAUSE, LOOKS_MAX, activity, admit_hidden, kafka_user, read_rules};
 use crate::through_resource;
 
 /// The most rules that one action changes, as for every bulk action.
@@ -54,17 +54,25 @@ pub(crate) async fn change_rules<Input: Sync>(
     // Only these are put back later, so a rule that was there already is never removed by that.
     let created: Vec<Rule> = created.iter().filter(|rule| !before.contains(rule)).cloned().collect();
     let deleted: Vec<Rule> = deleted.iter().filter(|rule| before.contains(rule)).cloned().collect();
-    let mut change = None;
+    let (kind, mut change) = (principal.split(':').next().unwrap_or_default(), None);
     if created.is_empty() && deleted.is_empty() {
         preview = preview.refused("The rules are like that already.", "There is nothing to change.");
+    } else if kind != "User" && !before.principals().iter().any(|other| other.split(':').next() == Some(kind)) {
+        let reason = format!("Clients log in as User, and no rule shows that these brokers know the kind {kind}.");
+        preview = preview.refused(reason, format!("If that is a user's name, type User:{principal}."));
     } else {
         let view = call.view().await?;
         let (active, visitor) = (activity(&view), call.visitor.principal().to_owned());
         let (new, old) = (created.clone(), deleted.clone());
         // A rule for all topics of a large cluster takes up to a second.
-        let inspected = tokio::task::spawn_blocking(move || inspect_change(&before, (&new, &old), &active, &visitor));
-        for (severity, text) in crate::output(inspected).await {
-            preview = preview.consequence(severity.into(), text);
+        let inspected = tokio::task::spawn_blocking(move || {
+            [&Activity::default(), &active].map(|active| inspect_change(&before, (&new, &old), active, &visitor))
+        });
+        // What follows from the rules alone must stay the same, while topics, groups and traffic come and go.
+        let [by_rules, by_activity] = crate::output(inspected).await;
+        preview = preview.stands_on((&created, &deleted, Vec::from_iter(by_rules.iter().map(|(_, text)| text))));
+        for (severity, text) in by_activity {
+            preview = preview.measurement(severity.into(), text);
         }
         preview = admit_hidden(&view, preview).consequence(Severity::Note, BASIS);
         (preview, change) = kafka_user::plan_rules(call, preview, &created, &deleted);
@@ -130,14 +138,13 @@ fn entry(principal: &str, what: &str, created: &[Rule], deleted: &[Rule]) -> Cha
 
 /// Waits briefly until a broker has the change, so that the page reads it.
 async fn is_in_effect(admin: &mut Admin, principal: &str, created: &[Rule], deleted: &[Rule]) -> bool {
-    let (filter, mut looks) = (Filter { principal: Some(principal.to_owned()), ..ALL }, 0);
-    while let Ok(rules) = admin.acls(&filter).await {
+    let filter = Filter { principal: Some(principal.to_owned()), ..ALL };
+    for _ in 0..LOOKS_MAX {
+        let Ok(rules) = admin.acls(&filter).await else { break };
         if created.iter().all(|rule| rules.contains(rule)) && !deleted.iter().any(|rule| rules.contains(rule)) {
             return true;
         }
-        if !may_look_again(&mut looks).await {
-            break;
-        }
+        tokio::time::sleep(LOOK_PAUSE).await;
     }
     false
 }

@@ -10,7 +10,7 @@ use ottla_console_cluster::{Action, Call, Operation, Page, Preview, Problem, Rep
 use serde::Serialize;
 use ts_rs::TS;
 
-use super::may_look_again;
+use super::{LOOK_PAUSE, LOOKS_MAX};
 use crate::typescript::Types;
 
 /// The answer to `tokens`.
@@ -92,10 +92,12 @@ pub(super) async fn revoke(call: &Call) -> Result<Reply, Problem> {
     let what = format!("Revoked a token of {}.", token.owner);
     let entry = Change::new(Subject::Access(format!("User:{}", token.owner)), &what).with_command(line);
     call.cluster.journal().record(call.visitor.principal(), entry.irreversible("A revoked token is gone.")).await;
-    let mut looks = 0;
-    while admin.all_delegation_tokens().await.is_ok_and(|all| all.iter().any(|one| one.token.id == token.id))
-        && may_look_again(&mut looks).await
-    {}
+    for _ in 0..LOOKS_MAX {
+        match admin.all_delegation_tokens().await {
+            Ok(all) if all.iter().any(|one| one.token.id == token.id) => tokio::time::sleep(LOOK_PAUSE).await,
+            _ => break,
+        }
+    }
     Ok(preview.done(what, ()))
 }
 

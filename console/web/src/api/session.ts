@@ -2,7 +2,7 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { useAddress } from "../address";
-import { type Failure, request } from "./client";
+import { type Failure, post, request } from "./client";
 
 export interface Session {
   /** Null if the console has no login. */
@@ -18,7 +18,7 @@ tabs.onmessage = ({ data }) => keepUser(data);
 /** The user whose data this tab has loaded. */
 let shownUser: Session["user"] | undefined;
 
-/** Loads the page again if another user has logged in, so that nothing of the previous one stays on it. */
+/** Loads the page again if its user has left or another has logged in, so that nothing of the previous one stays on it. */
 function keepUser(user: Session["user"]) {
   if (shownUser !== undefined && shownUser !== user) location.reload();
 }
@@ -29,6 +29,13 @@ async function readSession(): Promise<Session> {
   shownUser = session.user;
   tabs.postMessage(session.user);
   return session;
+}
+
+/** Ends the session, and clears the other tabs too. */
+export async function logOut() {
+  await post("/api/logout");
+  tabs.postMessage(null);
+  location.assign("/login");
 }
 
 /** Clusters come and go with their resources, so the list is read again; sooner while there is nothing to show. */

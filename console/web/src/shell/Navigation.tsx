@@ -2,9 +2,8 @@
 
 import { useState } from "react";
 import { navigate, to, useAddress } from "../address";
-import { post } from "../api/client";
 import { useLive } from "../api/live";
-import { useCluster, useSession } from "../api/session";
+import { logOut, useCluster, useSession } from "../api/session";
 import { timeFields } from "../format";
 import { announce } from "../parts/Announcement";
 import { Button } from "../parts/Button";
@@ -192,17 +191,13 @@ function Switches() {
 function Visitor() {
   const session = useSession().data;
   const user = useCluster().user ?? session?.user;
-  const logOut = () =>
-    post("/api/logout").then(
-      () => location.assign("/login"),
-      (error) => announce(<Problem error={error} />),
-    );
+  const leave = () => logOut().catch((error) => announce(<Problem error={error} />));
   if (!session?.user) return null;
   return (
     <div className="visitor row spread gap-8 small">
       <bdi>{user}</bdi>
       {session.canLogOut && (
-        <Button kind="quiet" small onClick={logOut}>
+        <Button kind="quiet" small onClick={leave}>
           Log out
         </Button>
       )}

@@ -22,7 +22,7 @@ const WELL = [
   "topics?show=trash",
   "groups/billing",
   "schemas/orders-value",
-  "access?q=orders",
+  "access?task=produce&topic=orders",
 ];
 const TROUBLED = [
   "today",

@@ -3,32 +3,28 @@
 import type { Refusal, Time } from "./shared";
 
 /**
- * The answer to `answer?q=...`.
+ * The answer to `answer?task=...`, with `user`, `from`, and the task's `topic`, `group` or `id`.
  */
 export type Answer = { summary: string,
 /**
- * False if the question was not understood, and the summary says why.
+ * Null unless the answer is a plain yes or no.
  */
-isUnderstood: boolean, notes: Array<string>, grants: Array<Grant>,
-/**
- * The rule that would grant what was asked about, as far as the question tells.
- */
-proposal: RuleForm | null, };
+isAllowed: boolean | null, notes: Array<string>, grants: Array<Grant>, };
 
 export type Enforcement = "open" | "hidden" | "rules";
 
 /**
  * Operations that are allowed or denied on the same ground.
  */
-export type Grant = { user: string, isAllowed: boolean, operations: Array<string>,
-/**
- * The resources in words, with the hosts unless those are all.
- */
-resources: string,
+export type Grant = { user: string, isAllowed: boolean | null, operations: Array<string>, resources: string,
 /**
  * The ground in words.
  */
-ground: string, rule: RuleRow | null, };
+ground: string,
+/**
+ * The rule that decides, or else the one that is missing.
+ */
+rule: RuleRow | null, proposal: RuleForm | null, };
 
 export type Limit = { key: string,
 /**
@@ -48,10 +44,6 @@ export type Overview = { summary: string, enforcement: Enforcement,
  * The visitor's principal.
  */
 visitor: string,
-/**
- * Questions that have an answer in this cluster.
- */
-examples: Array<string>,
 /**
  * The reasons why the visitor cannot change rules, and quotas.
  */
@@ -77,7 +69,7 @@ export type QuotasInput = {
  */
 entity: { [key in string]: string | null },
 /**
- * The limits by key, such as `10MiB`; `null` removes one.
+ * The limits by key, such as `10 MiB/s`; `null` removes one.
  */
 limits: { [key in string]: string | null }, };
 

@@ -31,8 +31,9 @@ const EMPTY: RuleForm = {
 
 /** Returns the names of the users that contain what was typed. */
 export function useUserNames(typed: string): string[] {
-  const { data } = useApi<Page<UserRow>>("access/users", { filter: useSettled(typed), count: 8 }, { keep: true });
-  return data?.rows.map((user) => user.name) ?? [];
+  const params = { filter: useSettled(typed), count: 8 };
+  const { data } = useApi<Page<UserRow>>(typed ? "access/users" : null, params, { keep: true });
+  return (typed && data?.rows.map((user) => user.name)) || [];
 }
 
 export function AddRule({ initial = EMPTY, onClose }: { initial?: RuleForm; onClose: () => void }) {
@@ -44,6 +45,12 @@ export function AddRule({ initial = EMPTY, onClose }: { initial?: RuleForm; onCl
   const operations = offered.filter((one) => form.operations.includes(one));
   const isComplete = form.principal.trim() && 0 < operations.length && (form.kind === "cluster" || form.name.trim());
   const input: RulesInput | null = isComplete ? { add: { ...form, operations } } : null;
+  const field = (name: "principal" | "host" | "name", errorOf: (name: string) => string | null | undefined) => ({
+    mono: true,
+    value: form[name],
+    onChange: (value: string) => set({ [name]: value }),
+    error: errorOf(name),
+  });
   const tick = (operation: string, isOn: boolean) =>
     set({ operations: isOn ? [...operations, operation] : operations.filter((one) => one !== operation) });
   return (
@@ -58,23 +65,13 @@ export function AddRule({ initial = EMPTY, onClose }: { initial?: RuleForm; onCl
               onChange={(verdict) => set({ isDenial: verdict === "Deny" })}
             />
             <TextField
-              mono
               data-first
               label="User"
               placeholder="A name, or * for everyone"
-              suggestions={form.principal ? users : []}
-              value={form.principal}
-              onChange={(principal) => set({ principal })}
-              error={errorOf("principal")}
+              suggestions={users}
+              {...field("principal", errorOf)}
             />
-            <TextField
-              mono
-              label="From"
-              placeholder="Any address"
-              value={form.host}
-              onChange={(host) => set({ host })}
-              error={errorOf("host")}
-            />
+            <TextField label="From" placeholder="Any address" {...field("host", errorOf)} />
           </Row>
           <Row gap={16} align="start">
             <Select
@@ -85,25 +82,21 @@ export function AddRule({ initial = EMPTY, onClose }: { initial?: RuleForm; onCl
               onChange={(kind) => set({ kind })}
             />
             {form.kind !== "cluster" && (
-              <TextField
-                mono
-                label={form.isPrefix ? `${noun} prefix` : `${noun} name`}
-                placeholder={form.isPrefix ? undefined : "A name, or * for all"}
-                value={form.name}
-                onChange={(name) => set({ name })}
-                error={errorOf("name")}
-              />
-            )}
-            {form.kind !== "cluster" && (
-              <Choice
-                label="Match"
-                options={["Whole name", "Prefix"]}
-                value={form.isPrefix ? "Prefix" : "Whole name"}
-                onChange={(match) => set({ isPrefix: match === "Prefix" })}
-              />
+              <>
+                <TextField
+                  label={form.isPrefix ? `${noun} prefix` : `${noun} name`}
+                  placeholder={form.isPrefix ? undefined : "A name, or * for all"}
+                  {...field("name", errorOf)}
+                />
+                <Choice
+                  label="Match"
+                  options={["Whole name", "Prefix"]}
+                  value={form.isPrefix ? "Prefix" : "Whole name"}
+                  onChange={(match) => set({ isPrefix: match === "Prefix" })}
+                />
+              </>
             )}
           </Row>
-
           <fieldset className="field">
             <legend>Operations</legend>
             <div className={styles.operations}>

@@ -17,6 +17,7 @@ import {
   Row,
   Soft,
   Time,
+  useIsPhone,
   useWindow,
   WindowTable,
   withParams,
@@ -41,7 +42,7 @@ interface ListProps<Answer, Item> {
 
 function List<Item, Answer extends Page<Item> = Page<Item>>(props: ListProps<Answer, Item>) {
   const { route, sort, empty, action, ...table } = props;
-  const list = useWindow(`access/${route}`, { page: (answer: Answer): Page<Item> => answer, sort });
+  const list = useWindow(`access/${route}`, { page: (answer: Answer): Page<Item> => answer, sort, every: 30 });
   return (
     <Loaded query={list.query}>
       {(answer) =>
@@ -90,14 +91,13 @@ export function Users({ isOpen }: { isOpen?: boolean }) {
     phone: true,
     cell: (user) => <Count value={user.rules} />,
   };
-  const question = ({ name }: UserRow) => `what may ${name.includes(" ") ? `"${name}"` : name} do?`;
   return (
     <List<UserRow>
       route="users"
       label="Users"
       sort="name"
       rowKey={(user) => user.principal}
-      rowTo={(user) => (isOpen ? undefined : withParams({ q: question(user) }))}
+      rowTo={(user) => (isOpen ? undefined : withParams({ user: user.name, from: null, task: "anything" }))}
       columns={[
         { id: "name", header: "User", sort: "ascending", cell: (user) => <Name>{user.name}</Name> },
         ...(isOpen ? [] : [rules]),
@@ -121,29 +121,39 @@ export function Users({ isOpen }: { isOpen?: boolean }) {
 }
 
 export function Rules({ refusal }: Changeable) {
+  const user = (rule: RuleRow) => <Name>{rule.user}</Name>;
+  const host = ({ form }: RuleRow) => (form.host === "*" ? <Soft>any address</Soft> : <Name>{form.host}</Name>);
+  const resources = (rule: RuleRow) => rule.resources;
   const operation = ({ form }: RuleRow) => (
     <>
       {form.isDenial ? <strong>Deny</strong> : "Allow"} {form.operations.join(", ")}
     </>
   );
+  const lines = (upper: typeof user, lower: (rule: RuleRow) => ReactNode) => (rule: RuleRow) => (
+    <>
+      {upper(rule)}
+      <br />
+      {lower(rule)}
+    </>
+  );
+  const columns: Column<RuleRow>[] = useIsPhone()
+    ? [
+        { id: "user", header: "User, from", sort: "ascending", cell: lines(user, host) },
+        { id: "resources", header: "Rule, on", sort: "ascending", phone: true, cell: lines(operation, resources) },
+      ]
+    : [
+        { id: "user", header: "User", sort: "ascending", cell: user },
+        { id: "operation", header: "Rule", width: 200, phone: true, cell: operation },
+        { id: "resources", header: "On", sort: "ascending", phone: true, cell: resources },
+        { id: "host", header: "From", width: 170, phone: true, cell: host },
+      ];
   return (
     <List<RuleRow>
       route="rules"
       label="Rules"
       sort="user"
       rowKey={(rule) => JSON.stringify(rule.form)}
-      columns={[
-        { id: "user", header: "User", sort: "ascending", cell: (rule) => <Name>{rule.user}</Name> },
-        { id: "operation", header: "Rule", width: 200, phone: true, cell: operation },
-        { id: "resources", header: "On", sort: "ascending", phone: true, cell: (rule) => rule.resources },
-        {
-          id: "host",
-          header: "From",
-          width: 170,
-          cell: ({ form }) => (form.host === "*" ? <Soft>any address</Soft> : <Name>{form.host}</Name>),
-        },
-        { ...actionColumn, phone: false, cell: (rule) => <RemoveRule rule={rule} refusal={refusal} /> },
-      ]}
+      columns={[...columns, { ...actionColumn, cell: (rule) => <RemoveRule rule={rule} refusal={refusal} /> }]}
       empty={() => <Empty title="No rules yet." text="Add one above, or list them in a KafkaUser." />}
     />
   );

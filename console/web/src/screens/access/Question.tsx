@@ -1,131 +1,126 @@
-// The question field, and the answer with the rule behind each verdict. The question is the address's `q`.
+// The form that asks who may do what, and the answer with the rule behind each verdict. The address holds the question.
 
-import { useState } from "react";
+import { type FormEvent, useState } from "react";
 import type { Answer, Grant } from "../../api/types/access";
 import type { Refusal } from "../../api/types/shared";
 import {
+  Button,
   type Column,
-  Link,
   Loaded,
   Mark,
   Name,
-  Notice,
   Opener,
   Row,
+  refresh,
   Section,
+  Select,
   Soft,
   Stack,
+  setParams,
   Table,
   Text,
   TextField,
   useApi,
-  useParam,
-  withParams,
+  useParams,
 } from "../../parts";
-import { AddRule, RemoveRule } from "./AddRule";
+import { AddRule, RemoveRule, useUserNames } from "./AddRule";
 
-export function Question({ examples, refusal }: { examples: string[]; refusal: Refusal | null }) {
-  const [asked, ask] = useParam("q");
+const NAMES = { topic: "Topic", group: "Group", id: "Transactional id" };
+
+/** Each task with its words and the names that it needs. */
+const TASKS: Record<string, [string, ...(keyof typeof NAMES)[]]> = {
+  consume: ["Consume in a group", "topic", "group"],
+  read: ["Read without a group", "topic"],
+  produce: ["Produce", "topic"],
+  transact: ["Produce in a transaction", "topic", "id"],
+  create: ["Create a topic", "topic"],
+  delete: ["Delete a topic", "topic"],
+  configure: ["Change a topic's settings", "topic"],
+  "change-rules": ["Change the rules"],
+  anything: ["Anything: list the rights"],
+};
+
+export function Question({ refusal }: { refusal: Refusal | null }) {
+  const { user = "", from = "", task = "", topic = "", group = "", id = "" } = useParams();
+  const asked = { user, from, task: task || "consume", topic, group, id };
+  const [draft, setDraft] = useState(asked);
   // A link or Back may change the question, which then replaces what was typed.
-  const [draft, setDraft] = useState({ asked, text: asked });
-  if (draft.asked !== asked) setDraft({ asked, text: asked });
-  const query = useApi<Answer>(asked ? "access/answer" : null, { q: asked });
-  const hint = !asked && 0 < examples.length && (
-    <Row gap={12} align="baseline">
-      <span>Try</span>
-      {examples.map((example) => (
-        <Link key={example} to={withParams({ q: example })}>
-          {example}
-        </Link>
-      ))}
-    </Row>
-  );
+  const [shown, setShown] = useState(asked);
+  if (JSON.stringify(shown) !== JSON.stringify(asked)) {
+    setShown(asked);
+    setDraft(asked);
+  }
+  const query = useApi<Answer>(task ? "access/answer" : null, asked, { every: 10, transient: true });
+  const problem = query.error?.problem;
+  const users = useUserNames(draft.user);
+  const field = (name: keyof typeof asked) => ({
+    value: draft[name],
+    onChange: (value: string) => setDraft({ ...draft, [name]: value }),
+    error: problem?.field === name ? `${problem.answer} ${problem.remedy}` : null,
+  });
+  const ask = (event: FormEvent) => {
+    event.preventDefault();
+    setParams(draft);
+    void refresh();
+  };
+  const [, ...names] = TASKS[draft.task] ?? [];
+  const tasks = Object.entries(TASKS).map(([value, [label]]) => ({ value, label }));
   return (
     <Stack gap={24}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          ask(draft.text.trim());
-        }}
-      >
-        <Stack gap={8}>
-          <TextField
-            hideLabel
-            search="large"
-            type="search"
-            enterKeyHint="search"
-            label="Question"
-            placeholder="Who may …? What may … do?"
-            value={draft.text}
-            onChange={(text) => {
-              setDraft({ asked, text });
-              if (!text && asked) ask("");
-            }}
-          />
-          {hint && <div className="small soft">{hint}</div>}
+      <form aria-label="Question" onSubmit={ask}>
+        <Stack>
+          <Row gap={16} align="start">
+            <TextField mono label="Who" placeholder="Any user" suggestions={users} {...field("user")} />
+            <TextField mono label="From" placeholder="Any address" {...field("from")} />
+            <Select label="Wants to" options={tasks} {...field("task")} />
+            {names.map((name) => (
+              <TextField mono required key={name} label={NAMES[name]} {...field(name)} />
+            ))}
+          </Row>
+          <Row>
+            <Button type="submit">Check access</Button>
+          </Row>
         </Stack>
       </form>
       <div className="unseen" role="status">
         {query.data?.summary}
       </div>
-      {asked && <Loaded query={query}>{(answer) => <Verdicts answer={answer} refusal={refusal} />}</Loaded>}
+      {task && !problem?.field && <Loaded query={query}>{(one) => <Verdicts answer={one} refusal={refusal} />}</Loaded>}
     </Stack>
   );
 }
 
-function Verdicts({ answer, refusal }: { answer: Answer; refusal: Refusal | null }) {
-  const { summary, isUnderstood, grants, notes, proposal } = answer;
-  if (!isUnderstood) {
-    return (
-      <Notice state="unknown">
-        {`${summary} Ask like \`who may write to orders?\`, \`what may billing do?\` or \`may billing read group audit?\``}
-      </Notice>
+function Verdicts({ answer: { summary, grants, notes }, refusal }: { answer: Answer; refusal: Refusal | null }) {
+  const verdict = ({ isAllowed }: Grant) => {
+    if (isAllowed === null) return <Mark state="unknown" />;
+    return isAllowed ? <Mark state="well">Allowed</Mark> : <Mark state="look">Denied</Mark>;
+  };
+  const action = ({ rule, proposal }: Grant) =>
+    proposal ? (
+      <Opener kind="quiet" small forbidden={refusal} dialog={(close) => <AddRule initial={proposal} onClose={close} />}>
+        Allow
+      </Opener>
+    ) : (
+      rule && <RemoveRule rule={rule} refusal={refusal} />
     );
-  }
   const columns: Column<Grant>[] = [
     { id: "user", header: "User", width: 160, cell: (grant) => <Name>{grant.user}</Name> },
-    {
-      id: "verdict",
-      header: "Verdict",
-      width: 100,
-      cell: (grant) => (grant.isAllowed ? <Mark state="well">Allowed</Mark> : <Mark state="look">Denied</Mark>),
-    },
+    { id: "verdict", header: "Verdict", width: 120, cell: verdict },
     { id: "what", header: "Operations", cell: (grant) => `${grant.operations.join(", ")} on ${grant.resources}` },
     {
       id: "ground",
       header: "Because of the rule",
       cell: (grant) => (grant.rule ? grant.ground : <Soft>{grant.ground}</Soft>),
     },
-    {
-      id: "remove",
-      header: "Actions",
-      hideHeader: true,
-      align: "end",
-      width: 96,
-      cell: ({ rule }) => rule && <RemoveRule rule={rule} refusal={refusal} />,
-    },
+    { id: "action", header: "Actions", hideHeader: true, align: "end", width: 96, cell: action },
   ];
-  const allow = proposal && (
-    <Opener kind="quiet" small forbidden={refusal} dialog={(close) => <AddRule initial={proposal} onClose={close} />}>
-      {proposal.principal ? `Add a rule for ${proposal.principal}` : "Allow another user"}
-    </Opener>
-  );
+  const rowKey = ({ user, resources, ground }: Grant) => JSON.stringify([user, resources, ground]);
   return (
     <Section title={summary}>
-      {0 < grants.length && (
-        <Table
-          label="Verdicts"
-          columns={columns}
-          rows={grants}
-          rowKey={({ user, resources, ground }) => JSON.stringify([user, resources, ground])}
-        />
-      )}
-      <Row spread align="baseline">
-        <Text soft small>
-          {notes.join(" ")}
-        </Text>
-        {allow}
-      </Row>
+      {0 < grants.length && <Table label="Verdicts" columns={columns} rows={grants} rowKey={rowKey} />}
+      <Text soft small>
+        {notes.join(" ")}
+      </Text>
     </Section>
   );
 }

@@ -7,8 +7,8 @@ import { useUserNames } from "./AddRule";
 
 /** Each key with the words for a column, and those for a field. */
 export const LIMITS = {
-  producer_byte_rate: ["Writes", "Writes, in bytes a second"],
-  consumer_byte_rate: ["Reads", "Reads, in bytes a second"],
+  producer_byte_rate: ["Writes", "Writes, as a byte rate"],
+  consumer_byte_rate: ["Reads", "Reads, as a byte rate"],
   request_percentage: ["Request time", "Request time, in % of a thread"],
   controller_mutation_rate: ["Partition changes", "Partitions created or deleted a second"],
   connection_creation_rate: ["Connections", "New connections a second"],
@@ -27,9 +27,9 @@ const SUBJECTS = [
 
 /** Writes a byte rate with the largest unit that keeps it exact. */
 function editable(key: string, value: string): string {
-  const units = key.endsWith("byte_rate") ? Object.entries({ GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 }) : [];
+  const units = key.endsWith("byte_rate") ? Object.entries({ GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, B: 1 }) : [];
   const unit = units.find(([, size]) => Number(value) % size === 0);
-  return unit ? `${Number(value) / unit[1]} ${unit[0]}` : value;
+  return unit ? `${Number(value) / unit[1]} ${unit[0]}/s` : value;
 }
 
 export function SetQuota({ quota, onClose }: { quota?: QuotaRow; onClose: () => void }) {
@@ -48,46 +48,39 @@ export function SetQuota({ quota, onClose }: { quota?: QuotaRow; onClose: () => 
   const title = quota ? `Quotas of ${quota.text}` : "Set a quota";
   return (
     <ActionDialog wide title={title} label="Set quota" path="access/quotas" input={input} onClose={onClose}>
-      {(errorOf) => {
-        const field = (key: Key) => (
-          <TextField
-            key={key}
-            label={LIMITS[key][1]}
-            placeholder={key.endsWith("byte_rate") ? "No limit, or such as 10 MiB" : "No limit"}
-            value={texts[key] ?? ""}
-            onChange={(text) => setTexts({ ...texts, [key]: text })}
-            error={errorOf(key)}
-          />
-        );
-        return (
-          <>
-            {!quota && (
-              <Row gap={16} align="start">
-                <Select label="For" options={SUBJECTS} value={subject} onChange={setSubject} />
-                {!isDefault && (
-                  <TextField
-                    mono
-                    data-first
-                    label={type === "ip" ? "Address" : "Name"}
-                    suggestions={type === "user" && name ? users : []}
-                    value={name}
-                    onChange={setName}
-                    error={errorOf("entity")}
-                  />
-                )}
-              </Row>
-            )}
+      {(errorOf) => (
+        <>
+          {!quota && (
             <Row gap={16} align="start">
-              {keys.slice(0, 2).map(field)}
+              <Select label="For" options={SUBJECTS} value={subject} onChange={setSubject} />
+              {!isDefault && (
+                <TextField
+                  mono
+                  data-first
+                  label={type === "ip" ? "Address" : "Name"}
+                  suggestions={type === "user" ? users : []}
+                  value={name}
+                  onChange={setName}
+                  error={errorOf("entity")}
+                />
+              )}
             </Row>
-            {2 < keys.length && (
-              <Row gap={16} align="start">
-                {keys.slice(2).map(field)}
-              </Row>
-            )}
-          </>
-        );
-      }}
+          )}
+          <Row gap={16} align="start">
+            {keys.map((key) => (
+              <TextField
+                key={key}
+                width="medium"
+                label={LIMITS[key][1]}
+                placeholder={key.endsWith("byte_rate") ? "No limit, or such as 10 MiB/s" : "No limit"}
+                value={texts[key] ?? ""}
+                onChange={(text) => setTexts({ ...texts, [key]: text })}
+                error={errorOf(key)}
+              />
+            ))}
+          </Row>
+        </>
+      )}
     </ActionDialog>
   );
 }

@@ -1,4 +1,4 @@
-// Access: one field for both questions about rights, and below it the users, rules, quotas and tokens.
+// Access: a form that asks who may do what, and below it the users, rules, quotas and tokens.
 
 import type { Overview } from "../../api/types/access";
 import { Code, Details, Loaded, Opener, Page, Sentence, Stack, Tabs, Text, useApi } from "../../parts";
@@ -15,7 +15,7 @@ spec:
 const AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
 export default function Access() {
-  const query = useApi<Overview>("access");
+  const query = useApi<Overview>("access", {}, { every: 30 });
   const screens = { rules: Enforced, open: Open, hidden: Hidden };
   return (
     <Page title="Access">
@@ -29,35 +29,38 @@ export default function Access() {
   );
 }
 
-function Enforced({ summary, examples, rulesRefusal, quotasRefusal }: Overview) {
+function Enforced(overview: Overview) {
   const add = (
-    <Opener forbidden={rulesRefusal} dialog={(close) => <AddRule onClose={close} />}>
+    <Opener forbidden={overview.rulesRefusal} dialog={(close) => <AddRule onClose={close} />}>
       Add a rule
     </Opener>
   );
   return (
     <>
-      <Sentence actions={add}>{summary}</Sentence>
-      <Question examples={examples} refusal={rulesRefusal} />
-      <Tabs
-        label="Access"
-        tabs={[
-          { id: "users", label: "Users", content: <Users /> },
-          { id: "rules", label: "Rules", content: <Rules refusal={rulesRefusal} /> },
-          { id: "quotas", label: "Quotas", content: <Quotas refusal={quotasRefusal} /> },
-          { id: "tokens", label: "Tokens", content: <Tokens /> },
-        ]}
-      />
+      <Sentence actions={add}>{overview.summary}</Sentence>
+      <Question refusal={overview.rulesRefusal} />
+      <Lists {...overview} />
     </>
   );
 }
 
-function Open({ summary, quotasRefusal }: Overview) {
+function Lists({ enforcement, rulesRefusal, quotasRefusal }: Overview) {
+  const isOpen = enforcement === "open";
+  const tabs = [
+    { id: "users", label: "Users", content: <Users isOpen={isOpen} /> },
+    ...(isOpen ? [] : [{ id: "rules", label: "Rules", content: <Rules refusal={rulesRefusal} /> }]),
+    { id: "quotas", label: "Quotas", content: <Quotas refusal={quotasRefusal} /> },
+    { id: "tokens", label: "Tokens", content: <Tokens /> },
+  ];
+  return <Tabs label="Access" tabs={tabs} />;
+}
+
+function Open(overview: Overview) {
   return (
     <>
       <Stack>
         <Sentence detail="The brokers have no authorizer, so there are no rules. Quotas and logins apply all the same.">
-          {summary}
+          {overview.summary}
         </Sentence>
         <Details summary="Turn rules on">
           <Text>Give every client its rights first: from then on, whatever no rule allows is refused.</Text>
@@ -67,14 +70,7 @@ function Open({ summary, quotasRefusal }: Overview) {
           <Code label="In the properties of each node">{AUTHORIZER}</Code>
         </Details>
       </Stack>
-      <Tabs
-        label="Access"
-        tabs={[
-          { id: "users", label: "Users", content: <Users isOpen /> },
-          { id: "quotas", label: "Quotas", content: <Quotas refusal={quotasRefusal} /> },
-          { id: "tokens", label: "Tokens", content: <Tokens /> },
-        ]}
-      />
+      <Lists {...overview} />
     </>
   );
 }

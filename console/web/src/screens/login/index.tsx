@@ -78,38 +78,24 @@ function Ways({ offer, busy, run }: { offer: Offer } & Attempt) {
   const hasButtons = provider !== null || subject !== null;
   if (!passwordClusters && !hasCertificates && !provider)
     return hasKey ? null : <Button to="/">Open the console</Button>;
+  const button = (way: Way, means: string, attempt: () => Promise<void>, note: string, name: string) => {
+    const isMain = way === "certificate" || subject === null;
+    const start = () => run(way, attempt());
+    return (
+      <div className={styles.way}>
+        <Button kind={isMain ? "primary" : undefined} autoFocus={isMain} busy={busy === way} onClick={start}>
+          Log in with {means}
+        </Button>
+        <Text soft small>
+          {note} <Name>{name}</Name>.
+        </Text>
+      </div>
+    );
+  };
   return (
     <>
-      {subject !== null && (
-        <div className={styles.way}>
-          <Button
-            kind="primary"
-            autoFocus
-            busy={busy === "certificate"}
-            onClick={() => run("certificate", logIn("mtls"))}
-          >
-            Log in with your certificate
-          </Button>
-          <Text soft small>
-            It is issued to <Name>{subject}</Name>.
-          </Text>
-        </div>
-      )}
-      {provider !== null && (
-        <div className={styles.way}>
-          <Button
-            kind={subject === null ? "primary" : undefined}
-            autoFocus={subject === null}
-            busy={busy === "provider"}
-            onClick={() => run("provider", goToProvider())}
-          >
-            Log in with single sign-on
-          </Button>
-          <Text soft small>
-            You continue at <Name>{provider}</Name>.
-          </Text>
-        </div>
-      )}
+      {subject !== null && button("certificate", "your certificate", () => logIn("mtls"), "It is issued to", subject)}
+      {provider !== null && button("provider", "single sign-on", goToProvider, "You continue at", provider)}
       {passwordClusters !== null && 0 < passwordClusters.length && (
         <>
           {hasButtons && <p className={styles.or}>or</p>}
