@@ -145,6 +145,23 @@ pub(crate) fn registry_url(state: &Path, target: &Target, name: Option<&str>) ->
     Ok(keys.get("url").and_then(|urls| urls.split(',').next()).map(|url| url.trim().to_owned()))
 }
 
+/// Returns the registry and the workers that the context or `--command-config` names. Those behind tunnels are left out.
+///
+/// # Errors
+/// If a setting is invalid.
+pub(crate) fn stored_services(target: &Target) -> Result<Services> {
+    let (Some(client), None) = (stored(target)?, target.route()?) else { return Ok(Services::default()) };
+    let (connects, mut properties) = (connects_in(&client), Properties::default());
+    properties.set("connect", Vec::from_iter(connects.iter().map(|(name, _)| name.as_str())).join(","));
+    let connects = connects.into_iter().map(|(name, keys)| (format!("connect.{name}"), keys));
+    for (prefix, keys) in
+        registry_in(&client).into_iter().map(|(_, keys)| ("registry".to_owned(), keys)).chain(connects)
+    {
+        keys.iter().for_each(|(key, value)| properties.set(format!("{prefix}.{key}"), value));
+    }
+    Services::read(&properties)
+}
+
 /// Adds the next step to the error of a call, if there is a usual one. `option` is the one that takes the service's URL.
 pub(crate) fn with_hint(error: anyhow::Error, option: &str) -> anyhow::Error {
     let hint = match error.downcast_ref::<RestError>() {

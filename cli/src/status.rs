@@ -5,27 +5,30 @@ mod kubernetes;
 
 use std::fmt;
 use std::path::Path;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
 use clap::Args;
-use ottla_advice::zones::{Estimate, Price, estimate};
-use ottla_advice::{ClusterFacts, Report, inspect_cluster};
-use ottla_client::Settings;
+use ottla_advice::zones::{Estimate, Price};
+use ottla_advice::{ClusterFacts, Finding, Report, inspect_cluster};
+use ottla_client::{Admin, Settings};
+use ottla_console_cluster::services::Services;
+use ottla_console_cluster::{Cluster, ClusterSettings, Connection};
 use ottla_crds::kafka::KafkaStatus;
 use ottla_crds::mirror_maker2::MirrorStatus;
 use ottla_crds::raw::Kafka;
 use ottla_crds::shared::ServerStatus;
 use ottla_crds::{Part, Status};
 use ottla_local::View;
-use ottla_observer::{Observation, Observer, conditions, gap, now};
+use ottla_observer::migration::{self, Migration, alias_of};
+use ottla_observer::{conditions, gap, now, observed};
 use serde_json::{Value, json};
 
 use crate::clusters::{self, Resource, Target, addresses, listeners, place_of, readiness};
 use crate::help::Examples;
 use crate::output::Output;
-use crate::plugin;
 use crate::print::{one_line, print_advice, print_line};
+use crate::{plugin, services};
 
 pub(crate) const EXAMPLES: Examples = &[
     ("Show how the cluster is doing", "ottla status"),
@@ -33,8 +36,8 @@ pub(crate) const EXAMPLES: Examples = &[
     ("Estimate the cost of traffic between zones at one cent per GiB", "ottla status --zone-price 0.01"),
 ];
 
-/// The timeout of each request. Somebody who asks during an outage should not wait long for nodes that are down.
-const TIMEOUT: Duration = Duration::from_secs(5);
+/// The facts of one finding about a migration. `ottla migrate status` lists all.
+const MIGRATION_FACTS_MAX: usize = 6;
 
 /// Options of `ottla status`.
 #[derive(Debug, Args)]
@@ -49,6 +52,15 @@ pub(crate) struct Arguments {
     target: Target,
     #[command(flatten)]
     output: Output,
+}
+
+/// Everything that was read about one cluster.
+#[derive(Default)]
+struct Observation {
+    facts: ClusterFacts,
+    /// The findings about each migration.
+    migrations: Vec<Vec<Finding>>,
+    zone_costs: Option<Estimate>,
 }
 
 /// The advice about one cluster.
@@ -73,7 +85,8 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
         return run_as_plugin(state, arguments);
     }
     if target.is_explicit() {
-        Advice::new(&observe(target.connection(state, "")?)?, *zone_price).print(*output);
+        Advice::new(observe(target.connection(state, "")?, services::stored_services(target), *zone_price)?)
+            .print(*output);
         return Ok(());
     }
     let view = clusters::view(state)?;
@@ -81,7 +94,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     let kafkas = target.named(&view)?.into_iter();
     if output.is_json() {
         let reports = kafkas.map(|kafka| {
-            let mut report = Advice::new(&observe_local(state, kafka, is_running), *zone_price).json();
+            let mut report = Advice::new(observe_local(state, &view, kafka, is_running, *zone_price)).json();
             report["cluster"] = json!(clusters::full_name(&view, kafka));
             report
         });
@@ -91,7 +104,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
     print_line(&text(&view, is_running));
     for kafka in kafkas.filter(|_| is_running) {
         let kafka = with_escaped_conditions(kafka);
-        let advice = Advice::new(&observe_local(state, &kafka, true), *zone_price);
+        let advice = Advice::new(observe_local(state, &view, &kafka, true, *zone_price));
         print_line(&format!("\n{}: {advice}", clusters::full_name(&view, &kafka)));
     }
     Ok(())
@@ -100,12 +113,13 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
 /// Prints the advice with the operator's conditions. If the brokers cannot be asked, those may say why.
 fn run_as_plugin(state: &Path, Arguments { zone_price, target, output, .. }: &Arguments) -> Result<()> {
     let kafka = plugin::kafka()?;
-    let (mut observation, outcome) = match target.connection(state, "").and_then(observe) {
+    let observing = |connection| observe(connection, Ok(Services::default()), *zone_price);
+    let (mut observation, outcome) = match target.connection(state, "").and_then(observing) {
         Ok(observation) => (observation, Ok(())),
         Err(error) => (unknown(format!("{error:#}")), Err(error)),
     };
     observation.facts.operator = conditions(with_escaped_conditions(kafka).status.json());
-    Advice { warnings: clusters::warnings_of(kafka), ..Advice::new(&observation, *zone_price) }.print(*output);
+    Advice { warnings: clusters::warnings_of(kafka), ..Advice::new(observation) }.print(*output);
     outcome
 }
 
@@ -121,9 +135,10 @@ fn with_escaped_conditions(kafka: &Kafka) -> Kafka {
 }
 
 impl Advice {
-    fn new(Observation { facts, traffic, settings }: &Observation, price: Option<Price>) -> Advice {
-        let zone_costs = estimate(facts, traffic, *settings, price);
-        Advice { report: inspect_cluster(facts, now()), zone_costs, warnings: Vec::new() }
+    fn new(Observation { facts, migrations, zone_costs }: Observation) -> Advice {
+        let mut report = inspect_cluster(&facts, now());
+        migrations.iter().for_each(|findings| report.add(findings));
+        Advice { report, zone_costs, warnings: Vec::new() }
     }
 
     fn print(&self, output: Output) {
@@ -151,27 +166,46 @@ impl fmt::Display for Advice {
     }
 }
 
-fn observe((addresses, settings): (Vec<String>, Settings)) -> Result<Observation> {
-    // The first request to each broker also waits for its tunnel.
-    let timeout = if settings.resolver.is_some() { 2 * TIMEOUT } else { TIMEOUT };
-    let settings = Settings { timeout, ..settings };
-    let observing = async { Observer::connect(&addresses, settings).await?.observe_cluster().await };
-    Ok(clusters::runtime()?.block_on(Box::pin(observing))?)
+/// Runs one round of the console's survey, so that both have the same findings.
+fn observe(
+    (bootstrap, settings): (Vec<String>, Settings),
+    services: Result<Services>,
+    zone_price: Option<Price>,
+) -> Result<Observation> {
+    let unusable = services.as_ref().err().map(|error| gap("the workers and the registry", format!("{error:#}")));
+    let cluster = ClusterSettings { services: services.unwrap_or_default(), zone_price, ..ClusterSettings::default() };
+    clusters::runtime()?.block_on(Box::pin(async {
+        let view = Cluster::observe_once(cluster, Connection { bootstrap, settings: settings.clone() }).await?;
+        let mut observation =
+            Observation { facts: view.facts(), migrations: Vec::new(), zone_costs: view.zone_costs() };
+        observation.facts.gaps.extend(unusable);
+        let answering = view.brokers().iter().filter(|broker| !view.is_silent(broker.id));
+        let answering = Vec::from_iter(answering.filter_map(|broker| broker.address.clone()));
+        for alias in view.topics().filter_map(|topic| alias_of(&topic.name)) {
+            let mut one = Migration::new(alias);
+            match async { one.catch_up(&mut Admin::connect(&answering, settings.clone()).await?).await }.await {
+                Ok(()) => observation.migrations.push(migration::inspect(&one, now(), MIGRATION_FACTS_MAX).findings),
+                Err(error) => observation.facts.gaps.push(gap(&format!("the migration from {alias}"), error)),
+            }
+        }
+        Ok(observation)
+    }))
 }
 
 /// Returns the observation of a cluster whose brokers cannot be asked.
 fn unknown(reason: String) -> Observation {
-    let facts = ClusterFacts { gaps: vec![gap("the brokers", reason)], ..ClusterFacts::default() };
+    let facts = ClusterFacts { brokers: observed("the brokers", Err(reason)), ..ClusterFacts::default() };
     Observation { facts, ..Observation::default() }
 }
 
 /// Observes a local cluster. If its brokers do not answer, the operator may know why.
-fn observe_local(state: &Path, kafka: &Kafka, is_running: bool) -> Observation {
+fn observe_local(state: &Path, view: &View, kafka: &Kafka, is_running: bool, price: Option<Price>) -> Observation {
     if !is_running {
         return unknown("the cluster is stopped".to_owned());
     }
-    let observed = clusters::operator_connection(state, kafka).and_then(observe);
-    let mut observation = observed.unwrap_or_else(|error| unknown(format!("{error:#}")));
+    let services = services::local::services(state, view, kafka);
+    let read = clusters::operator_connection(state, kafka).and_then(|connection| observe(connection, services, price));
+    let mut observation = read.unwrap_or_else(|error| unknown(format!("{error:#}")));
     observation.facts.operator = conditions(kafka.status.json());
     observation
 }

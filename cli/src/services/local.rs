@@ -4,8 +4,9 @@ use std::path::Path;
 
 use anyhow::Result;
 use ottla_config::Properties;
+use ottla_console_cluster::services::Services;
 use ottla_crds::Kind;
-use ottla_crds::raw::WorkerResource;
+use ottla_crds::raw::{Kafka, WorkerResource};
 use ottla_http_plan::RegistryApi;
 use ottla_local::{View, folder};
 
@@ -46,6 +47,13 @@ pub(super) fn connects(state: &Path, target: &Target) -> Result<Known> {
         known.push((name_of(one, &view.workers), keys));
     }
     of_cluster(state, target, &view, known)
+}
+
+/// Returns the registry and the workers that the console shows for a cluster.
+pub(crate) fn services(state: &Path, view: &View, kafka: &Kafka) -> Result<Services> {
+    let name = clusters::full_name(view, kafka).replace('/', "_");
+    let found = ottla_console_kubernetes::local::find(state)?.into_iter().find(|one| one.name == name);
+    found.map_or(Ok(Services::default()), |one| Services::read(&one.properties))
 }
 
 /// Returns the view, or an empty one if nothing runs: other programs may have its ports by now.

@@ -2,19 +2,28 @@
 
 use ottla_vocabulary::NodeId;
 
+use crate::cluster::availability::Absences;
+use crate::cluster::capacity::{FILLING_SOON, NEARLY_FULL};
 use crate::report::{Finding, Kind, Severity};
 use crate::topics::Headline;
 use crate::topics::change::Consequence;
-use crate::words::{DAY, agreeing, count, duration, named, subject};
+use crate::words::{DAY, agreeing, count, duration, subject};
 
 /// How far ahead the filling of a volume is forecast, in seconds. Averages of minutes say little about more.
 pub const FORECAST_MAX: f64 = 90.0 * DAY;
 
-/// A volume that will be full within this many seconds needs a look, and within a day it needs action.
-const FILLING_SOON: f64 = 14.0 * DAY;
-
-/// The share of a volume from which it needs a look even if it does not grow.
-const NEARLY_FULL: f64 = 0.9;
+/// The result of looking for a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Presence {
+    /// It answers, or is a voter that keeps up.
+    Up,
+    /// It is fenced, or is a voter that does not keep up.
+    Away,
+    /// It is not fenced, but does not answer.
+    Silent,
+    /// The facts about it are stale.
+    Unknown,
+}
 
 /// A broker, a controller, or both.
 #[derive(Clone, Debug, PartialEq)]
@@ -23,8 +32,8 @@ pub struct Node {
     pub id: NodeId,
     /// True if it is registered as a broker.
     pub is_broker: bool,
-    /// True if it is fenced, or is a voter that does not keep up.
-    pub is_away: bool,
+    /// Its state.
+    pub presence: Presence,
     /// True if it is the active controller.
     pub is_quorum_leader: bool,
     /// The partitions that it leads.
@@ -55,6 +64,8 @@ pub struct Exposure {
     pub only_copies: usize,
     /// The partitions that would fall below their minimum of in-sync replicas.
     pub at_minimum: usize,
+    /// The partitions whose minimum is not known.
+    pub unknown: usize,
 }
 
 impl Volume {
@@ -84,48 +95,53 @@ pub fn concerns_nodes(finding: &Finding) -> bool {
     matches!(
         finding.kind,
         QuorumAtRisk | DirectoryOffline | DiskFull | CertificateExpiry | NodeAway | OperatorWaits | Skew
-    )
+    ) || finding.severity == Severity::Unknown
 }
 
 /// Returns the opening of the list of brokers. `findings` are those that [`concerns_nodes`], worst first.
 pub fn summarize_brokers(nodes: &[Node], findings: &[Finding], moves: usize) -> Headline {
-    let brokers = nodes.iter().filter(|node| node.is_broker).count();
-    let away: Vec<NodeId> = nodes.iter().filter(|node| node.is_broker && node.is_away).map(|node| node.id).collect();
-    let serving = match (brokers, away.len()) {
-        (1, 0) => "The broker is serving.".to_owned(),
-        (_, 0) => format!("All {brokers} brokers are serving."),
-        (_, gone) => {
-            format!("{} of {brokers} brokers {} serving.", brokers - gone, agreeing(brokers - gone, ["is", "are"]))
-        }
+    let with = |is_broker: bool, presence: Presence| -> Vec<NodeId> {
+        nodes
+            .iter()
+            .filter(|node| (node.is_broker, node.presence) == (is_broker, presence))
+            .map(|node| node.id)
+            .collect()
     };
-    let absence = (!away.is_empty()).then(|| {
-        let brokers = named("Broker", &away);
-        (Severity::Look, format!("{brokers} {} away.", agreeing(away.len(), ["is", "are"])))
-    });
-    let filling = nodes.iter().flat_map(|node| node.volumes.iter().filter_map(|one| volume_concern(node, one)));
-    let found = findings.iter().map(|finding| (finding.severity, finding.what.clone()));
-    let worst = absence.clone().into_iter().chain(found).chain(filling).min_by_key(|(severity, _)| *severity);
-    let worst = worst.filter(|(severity, _)| *severity < Severity::Note);
+    let serving = match (nodes.iter().filter(|node| node.is_broker).count(), with(true, Presence::Up).len()) {
+        _ if !with(true, Presence::Unknown).is_empty() => "The figures below are from the last answer.".to_owned(),
+        (1, 1) => "The broker is serving.".to_owned(),
+        (all, up) if up == all => format!("All {all} brokers are serving."),
+        (all, up) => format!("{up} of {all} brokers {} serving.", agreeing(up, ["is", "are"])),
+    };
+    let absences = Absences {
+        fenced: with(true, Presence::Away),
+        silent: with(true, Presence::Silent),
+        voters: with(false, Presence::Away),
+    };
+    let worst = findings.first().filter(|worst| worst.severity < Severity::Note);
+    let trouble = Some(absences.sentence(worst)).filter(|sentence| !sentence.is_empty());
+    let severity = worst.map(|worst| worst.severity).or(trouble.as_ref().map(|_| Severity::Look));
     let leader = nodes.iter().find(|node| node.is_quorum_leader);
-    let mut detail: Vec<String> = worst.iter().map(|_| serving.clone()).collect();
+    let mut detail: Vec<String> = trouble.iter().map(|_| serving.clone()).collect();
     detail.extend(leader.map(|node| format!("Node {} leads the metadata quorum.", node.id)));
     detail.extend(fullest(nodes));
     detail.extend((0 < moves).then(|| format!("{} moving.", subject(moves, "partition", ["is", "are"]))));
-    let (severity, mut summary) = worst.map_or((None, serving), |(severity, text)| (Some(severity), text));
-    if let Some((_, cause)) = absence.filter(|(_, cause)| *cause != summary) {
-        summary = format!("{cause} {summary}");
-    }
-    Headline { summary, detail: detail.join(" "), severity }
+    Headline { summary: trouble.unwrap_or(serving), detail: detail.join(" "), severity }
 }
 
 /// Returns the opening of a node's page.
 pub fn summarize_node(node: &Node) -> Headline {
     let name = format!("{} {}", if node.is_broker { "Broker" } else { "Controller" }, node.id);
-    let absence = node.is_away.then(|| (Severity::Look, format!("{name} is away.")));
+    let absence = match node.presence {
+        Presence::Up => None,
+        Presence::Away => Some((Severity::Look, format!("{name} is away."))),
+        Presence::Silent => Some((Severity::ActNow, format!("{name} does not answer."))),
+        Presence::Unknown => Some((Severity::Unknown, format!("{name} could not be checked."))),
+    };
     let lagging = (0 < node.out_of_sync)
         .then(|| (Severity::Look, format!("{name} has {} out of sync.", count(node.out_of_sync, "replica"))));
     let filling = node.volumes.iter().filter_map(|volume| volume_concern(node, volume));
-    let worst = absence.into_iter().chain(lagging).chain(filling).min_by_key(|(severity, _)| *severity);
+    let worst = absence.or_else(|| lagging.into_iter().chain(filling).min_by_key(|(severity, _)| *severity));
     let (severity, summary) = match worst.filter(|(severity, _)| *severity < Severity::Note) {
         Some((severity, text)) => (Some(severity), text),
         None if node.is_broker => (None, format!("{name} is serving.")),
@@ -151,6 +167,12 @@ pub fn of_restart(node: &Node, exposure: Exposure) -> Vec<Consequence> {
     if 0 < exposure.at_minimum {
         let partitions = count(exposure.at_minimum, "partition");
         all.push((Severity::Look, format!("Without this broker, {partitions} would refuse writes with acks=all.")));
+    }
+    if 0 < exposure.unknown {
+        all.push((
+            Severity::Unknown,
+            format!("Could not check min.insync.replicas for {}.", count(exposure.unknown, "partition")),
+        ));
     }
     if exposure.only_copies < node.leaders {
         let partitions = count(node.leaders - exposure.only_copies, "partition");

@@ -1,7 +1,8 @@
 //! The facts about a cluster, and the findings that follow from them.
 
-mod availability;
-mod capacity;
+pub(crate) mod availability;
+mod backlogs;
+pub(crate) mod capacity;
 mod latency;
 mod settings;
 
@@ -13,8 +14,8 @@ use ottla_vocabulary::{Duration, NodeId, Timestamp};
 use crate::report::{Finding, Gap, Kind, Observed, Report, Seen, Severity, Since};
 use crate::words;
 
-pub use availability::VOTER_BEHIND_MAX;
-pub use capacity::seconds_until_full;
+pub use backlogs::Backlog;
+pub use capacity::{FILLING_SOON, seconds_until_full};
 pub use latency::SlowRequests;
 
 /// What is known about a cluster.
@@ -26,8 +27,8 @@ pub struct ClusterFacts {
     pub topics: Observed<BTreeMap<String, Topic>>,
     /// The metadata quorum.
     pub quorum: Observed<Quorum>,
-    /// The error of the request for the quorum, if a broker took it but no active controller answered.
-    pub controller_silence: Option<Seen<String>>,
+    /// True if a broker took the request for the quorum, but no active controller answered.
+    pub lacks_controller: bool,
     /// The log directories of the brokers that answered.
     pub directories: Vec<Seen<Directory>>,
     /// The certificates in use.
@@ -38,6 +39,12 @@ pub struct ClusterFacts {
     pub slow_requests: Vec<Seen<SlowRequests>>,
     /// The planner's assessment.
     pub skew: Observed<Skew>,
+    /// The groups that are behind, once for each topic.
+    pub backlogs: Vec<Seen<Backlog>>,
+    /// The findings about connectors, their workers and the registry.
+    pub services: Vec<Finding>,
+    /// True if some facts are left out, because the reader may not see them.
+    pub is_restricted: bool,
     /// The parts that are missing from the other facts, such as the settings of some topics.
     pub gaps: Vec<Gap>,
 }
@@ -45,8 +52,10 @@ pub struct ClusterFacts {
 /// A registered broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Broker {
-    /// Whether it is down, starting or shutting down.
+    /// True if it is down, starting or shutting down.
     pub is_fenced: bool,
+    /// The error, if it is not fenced but does not answer. Without a majority of controllers, no broker gets fenced.
+    pub silence: Option<String>,
     /// Its rack.
     pub rack: Option<String>,
 }
@@ -99,6 +108,8 @@ pub struct Partition {
 /// The metadata quorum, as its leader sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Quorum {
+    /// The active controller.
+    pub leader: Option<NodeId>,
     /// The voters, each with the time since it was last caught up; `None` if it never was under this leader.
     pub voters: BTreeMap<NodeId, Option<Duration>>,
     /// When each node last fetched metadata, where the leader knows it.
@@ -191,23 +202,27 @@ pub fn inspect_cluster(facts: &ClusterFacts, now: Timestamp) -> Report {
     findings.extend(facts.operator.iter().map(operator_waits));
     findings.extend(latency::inspect(facts));
     findings.extend(settings::inspect(facts));
-    let gaps = [facts.brokers.gap(), facts.topics.gap(), facts.quorum.gap(), facts.skew.gap()];
+    findings.extend(facts.services.iter().cloned());
+    findings.extend(backlogs::inspect(facts));
+    let gaps = [
+        facts.brokers.gap(),
+        facts.topics.gap(),
+        facts.quorum.gap().filter(|_| !facts.lacks_controller),
+        facts.skew.gap(),
+    ];
     findings.extend(Finding::of_gaps(gaps.into_iter().flatten().chain(&facts.gaps)));
-    findings.sort_by_key(|finding| (finding.severity, finding.kind));
-    let summary = match (
-        findings.first().filter(|worst| worst.severity < Severity::Note),
-        facts.brokers.known(),
-        facts.topics.known(),
-    ) {
-        (Some(worst), ..) => availability::with_cause(facts, worst),
-        (None, Some(brokers), Some(topics)) if topics.value.is_empty() => {
-            format!("The cluster is healthy: {}, no topics yet.", words::count(brokers.value.len(), "broker"))
-        }
+    findings.sort_by_key(|finding| (finding.severity, !availability::is_lost_quorum(finding), finding.kind));
+    let verdict =
+        if facts.is_restricted { "No problem was found in what you may see" } else { "The cluster is healthy" };
+    let worst = findings.first().filter(|worst| worst.severity < Severity::Note);
+    let summary = match (worst, facts.brokers.known(), facts.topics.known()) {
+        (Some(_), ..) => availability::Absences::of(facts).sentence(worst),
         (None, Some(brokers), Some(topics)) => {
-            let partitions = topics.value.values().map(|topic| topic.partitions.len()).sum();
-            let (brokers, partitions) =
-                (words::count(brokers.value.len(), "broker"), words::count(partitions, "partition"));
-            format!("The cluster is healthy: {brokers}, {partitions}, all replicas in sync.")
+            let partitions = match topics.value.values().map(|topic| topic.partitions.len()).sum() {
+                0 => "no topics yet".to_owned(),
+                all => format!("{}, all replicas in sync", words::count(all, "partition")),
+            };
+            format!("{verdict}: {}, {partitions}.", words::count(brokers.value.len(), "broker"))
         }
         (None, ..) => "The state of the brokers is not known.".to_owned(),
     };

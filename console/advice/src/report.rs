@@ -105,7 +105,7 @@ pub enum Kind {
     QuorumAtRisk,
     /// A log directory has failed.
     DirectoryOffline,
-    /// A volume is nearly full, or will be full within a day.
+    /// A volume is nearly full, or will be full within 14 days.
     DiskFull,
     /// A certificate expires within 14 days.
     CertificateExpiry,
@@ -210,6 +210,18 @@ impl<T> Observed<T> {
 impl<T> Seen<T> {
     pub(crate) fn fact(&self, text: String) -> Fact {
         Fact { text, as_of: self.as_of }
+    }
+}
+
+impl Report {
+    /// Adds the findings from another source, worst first. "The cluster is healthy" must not stand above an alarm.
+    pub fn add(&mut self, findings: &[Finding]) {
+        let known = self.findings.first().map_or(Severity::Note, |worst| worst.severity);
+        if let Some(worst) = findings.first().filter(|worst| worst.severity < known) {
+            self.summary.clone_from(&worst.what);
+        }
+        self.findings.extend_from_slice(findings);
+        self.findings.sort_by_key(|finding| finding.severity);
     }
 }
 

@@ -1,7 +1,7 @@
 //! One round of observing: it reads a cluster with the console's own credentials, and returns the next [`Image`].
 //!
-//! The small facts come from `ottla-observer`, as for `ottla status`. Those that grow with the cluster are read here,
-//! straight from the responses into the image, with one request for each broker. A request that fails leaves a gap and
+//! `ottla status` runs the same round. The small facts come from `ottla-observer`. Those that grow with the cluster are read
+//! here, straight from the responses into the image, with one request for each broker. A request that fails leaves a gap and
 //! the earlier figures; only a cluster that tells neither its brokers nor its topics fails the round.
 //!
 //! Reading order: `brokers`, `topics`, `groups`, `lag`, `directories`, `samples`.
@@ -20,19 +20,18 @@ use std::time::Duration;
 use ottla_advice::cluster::{Certificate, Skew};
 use ottla_advice::zones::{BrokerSettings, has_zones};
 use ottla_advice::{ClusterFacts, Gap, Observed, Seen};
-use ottla_client::admin::members::MetadataLog;
 use ottla_client::{ClientError, Settings};
-use ottla_observer::{Observer, gap, is_balance_meaningful};
+use ottla_observer::{Observer, gap};
 use ottla_vocabulary::{NodeId, Timestamp};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use self::brokers::Brokers;
-pub(crate) use self::samples::Samples;
+pub(crate) use self::samples::{MARKERS_MAX, Samples, choose};
 use crate::image::{Broker, Image};
-use crate::{Cluster, Connection, Operation, Problem, Tried};
+use crate::{Cluster, Connection, Operation};
 
-/// The timeout of each request, as in `ottla status`. A broker that hangs costs a round this much once.
+/// The timeout of each request. A broker that hangs costs a round this much once.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The time between two readings of what rarely changes: settings, certificates and the balance.
@@ -53,10 +52,14 @@ const RATE_SECONDS: f64 = 10.0;
 /// The state that is kept from round to round, besides the image.
 #[derive(Default)]
 pub(crate) struct Survey {
+    /// True for `ottla status`, which runs once and has the memory to read everything.
+    pub(crate) is_thorough: bool,
     link: Option<Link>,
     waits: lag::Waits,
     rare: Rare,
     sampled: Option<Instant>,
+    /// The groups whose small lag was last checked for transaction markers.
+    examined: BTreeSet<Arc<str>>,
 }
 
 /// The connections to the cluster.
@@ -84,15 +87,36 @@ impl Survey {
         before: &Image,
         pause: Duration,
         has_changed: bool,
-    ) -> Result<Image, Problem> {
-        let (link, (facts, metadata_log)) =
-            Box::pin(Link::resume(self.link.take(), cluster)).await.tried("observe the cluster")?;
+    ) -> Result<Image, ClientError> {
+        let reading = Box::pin(self.read_brokers(cluster, before, pause, has_changed));
+        let services = cluster.services();
+        let (image, services) = tokio::join!(reading, Box::pin(services.inspect()));
+        let mut image = image?;
+        (image.facts.services, image.examined) = (services, self.examined.clone());
+        if let (Some(last), Some(gap)) = (before.facts.quorum.last(), image.facts.quorum.gap()) {
+            image.facts.quorum = Observed::Stale(last.clone(), gap.clone());
+        }
+        if let Some(objects) = cluster.platform().map(|platform| platform.facts()) {
+            image.facts.operator = objects.operator();
+            image.facts.gaps.extend(objects.gaps.first().map(|error| gap("Kubernetes", error)));
+        }
+        Ok(image)
+    }
+
+    async fn read_brokers(
+        &mut self,
+        cluster: &Cluster,
+        before: &Image,
+        pause: Duration,
+        has_changed: bool,
+    ) -> Result<Image, ClientError> {
+        let (link, facts) = Box::pin(Link::resume(self.link.take(), cluster)).await?;
         let Link { brokers, observer, .. } = self.link.insert(link);
-        let mut image = Image { facts, metadata_log, ..Image::default() };
-        let has_controller = image.metadata_log.is_some();
+        let mut image = Image { facts, ..Image::default() };
+        let has_controller = image.facts.quorum.known().is_some();
         // Asking before and after catches the moves that begin or end in between.
         image.reassignments = observer.moves(has_controller).await.unwrap_or_default();
-        Box::pin(topics::read(brokers, before, &mut image)).await.tried("observe the cluster")?;
+        Box::pin(topics::read(brokers, before, &mut image)).await?;
         match observer.moves(has_controller).await {
             Ok(moves) => image.reassignments.extend(moves),
             Err(error) => image.facts.gaps.push(gap("the reassignments", error)),
@@ -108,14 +132,14 @@ impl Survey {
         Box::pin(groups::read(brokers, before, &mut image)).await;
         Box::pin(topics::read_offsets(brokers, before, &mut image)).await;
         Box::pin(self.waits.measure(brokers, before, &mut image, pause)).await;
-        let answering = Box::pin(directories::read(brokers, before, &mut image)).await;
+        Box::pin(directories::read(brokers, before, &mut image, self.is_thorough)).await;
+        let answering = brokers.end_round(&mut image.facts);
+        if self.is_thorough {
+            image.facts.slow_requests = Box::pin(observer.slow_requests(&answering)).await;
+        }
         let is_due = self.rare.next.is_none_or(|next| next <= Instant::now());
         Box::pin(read_settings(observer, &mut image, is_due || has_changed)).await;
-        Box::pin(self.rare.add_to(&mut image, is_due.then_some(observer), &answering)).await;
-        if let Some(objects) = cluster.platform().map(|platform| platform.facts()) {
-            image.facts.operator = objects.operator();
-            image.facts.gaps.extend(objects.gaps.first().map(|error| gap("Kubernetes", error)));
-        }
+        Box::pin(self.rare.add_to(&mut image, is_due.then_some(observer), &answering, self.is_thorough)).await;
         let has_new_topic = image.topics.iter().any(|topic| before.topic(&topic.name).is_none());
         let has_new_group = image.groups.iter().any(|group| before.group(&group.id).is_none());
         image.names_version = before.names_version + u64::from(has_new_topic || has_new_group || has_changed);
@@ -127,9 +151,12 @@ impl Survey {
         let is_due = self.sampled.is_none_or(|at| samples::PAUSE <= at.elapsed());
         let Some(link) = self.link.as_mut().filter(|_| is_due) else { return };
         self.sampled = Some(Instant::now());
-        for (id, may_be_markers) in samples::choose(image) {
+        let chosen = choose(image);
+        self.examined.retain(|id| chosen.iter().any(|one| one.0 == *id));
+        for (id, may_be_markers) in chosen {
             let sample = if may_be_markers {
                 let facts = Box::pin(link.observer.observe_group(&id)).await.ok().flatten();
+                self.examined.extend(facts.iter().filter(|facts| facts.gaps.is_empty()).map(|_| Arc::clone(&id)));
                 facts.inspect(|facts| self.waits.note_markers(facts)).map(|facts| facts.latest)
             } else {
                 Box::pin(link.observer.sample(&id, &mut Vec::new())).await.ok().flatten()
@@ -143,17 +170,16 @@ impl Survey {
 
 impl Link {
     /// Reads the nodes with the connections of the last round, or with new ones if that fails.
-    async fn resume(
-        kept: Option<Link>,
-        cluster: &Cluster,
-    ) -> Result<(Link, (ClusterFacts, Option<MetadataLog>)), ClientError> {
+    async fn resume(kept: Option<Link>, cluster: &Cluster) -> Result<(Link, ClusterFacts), ClientError> {
         let connection = cluster.connection();
         if let Some(mut link) = kept.filter(|link| Arc::ptr_eq(&link.connection, &connection))
             && let Ok(nodes) = link.observer.observe_nodes().await
         {
             return Ok((link, nodes));
         }
-        let settings = Settings { timeout: TIMEOUT, ..connection.settings.clone() };
+        // The first request to each broker also waits for its tunnel.
+        let timeout = if connection.settings.resolver.is_some() { 2 * TIMEOUT } else { TIMEOUT };
+        let settings = Settings { timeout, ..connection.settings.clone() };
         let mut brokers = Brokers::new(&[connection.bootstrap.clone(), cluster.addresses()].concat(), settings.clone());
         // This passes over brokers that hang, which the observer's single connection would try first again and again.
         let answering = brokers.discover().await?;
@@ -165,10 +191,18 @@ impl Link {
 
 impl Rare {
     /// Adds these facts to an image. With an observer, it first reads them again.
-    async fn add_to(&mut self, image: &mut Image, observer: Option<&mut Observer>, answering: &BTreeSet<NodeId>) {
+    async fn add_to(
+        &mut self,
+        image: &mut Image,
+        observer: Option<&mut Observer>,
+        answering: &BTreeSet<NodeId>,
+        is_thorough: bool,
+    ) {
         let replicas: usize = image.directories.iter().map(|directory| directory.replicas).sum();
+        // The load is uneven during any outage, and moving replicas is not the remedy then.
+        let is_whole = !image.facts.lacks_controller && image.brokers.len() == answering.len();
         let has_balance =
-            is_balance_meaningful(&image.facts, answering) && (1..=BALANCE_REPLICAS_MAX).contains(&replicas);
+            is_whole && 1 < answering.len() && 0 < replicas && (is_thorough || replicas <= BALANCE_REPLICAS_MAX);
         if let Some(observer) = observer {
             let mut gaps = Vec::new();
             let certificates = observer.certificates(answering, &mut gaps).await;
@@ -189,6 +223,9 @@ impl Rare {
 
 /// Reads the settings of all topics, or only of those that have none yet.
 async fn read_settings(observer: &mut Observer, image: &mut Image, is_all: bool) {
+    if image.topics.iter().any(|topic| !topic.operations.contains(Operation::DescribeConfigs)) {
+        image.facts.gaps.push(gap("the settings of some topics", "the right DescribeConfigs is missing"));
+    }
     for topics in image.topics.chunks_mut(SETTINGS_AT_ONCE) {
         let allowed = topics.iter().filter(|topic| topic.operations.contains(Operation::DescribeConfigs));
         let names: Vec<&str> = allowed.filter(|one| is_all || one.settings.is_none()).map(|one| &*one.name).collect();
@@ -224,15 +261,11 @@ impl Interval {
 
     /// Updates the average rate of something that has been watched since a time, and has grown by an amount.
     fn rate(self, average: f64, amount: f64, since: Timestamp) -> f64 {
-        let rate = self.average(RATE_SECONDS, average, amount, since);
+        let seconds = self.seconds_since(self.from);
+        // Until the window is full, it is the plain mean.
+        let weight = (1.0 - (-seconds / RATE_SECONDS).exp()).max(seconds / self.seconds_since(since)).min(1.0);
+        let rate = average + weight * (amount / seconds - average);
         // Otherwise a topic that is no longer written to would approach zero for ever.
         if amount == 0.0 && rate < 0.01 { 0.0 } else { rate }
-    }
-
-    /// Like [`Interval::rate`], over a window of any length. Until the window is full, it is the plain mean.
-    fn average(self, window: f64, average: f64, amount: f64, since: Timestamp) -> f64 {
-        let seconds = self.seconds_since(self.from);
-        let weight = (1.0 - (-seconds / window).exp()).max(seconds / self.seconds_since(since)).min(1.0);
-        average + weight * (amount / seconds - average)
     }
 }

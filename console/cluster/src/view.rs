@@ -3,16 +3,21 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_advice::cluster::{Backlog, Quorum};
 use ottla_advice::zones::{self, Estimate};
-use ottla_advice::{ClusterFacts, Finding, Kind, Observed, PartitionName, Report, Seen, Severity, inspect_cluster};
-use ottla_client::admin::members::{MetadataLog, Reassignment};
+use ottla_advice::{
+    ClusterFacts, Finding, Kind, Observed, PartitionName, Report, Seen, Severity, inspect_cluster, list,
+};
+use ottla_client::admin::members::Reassignment;
+use ottla_observer::gap;
 use ottla_vocabulary::NodeId;
 use serde::Serialize;
 use ts_rs::TS;
 
 use crate::image::{
-    Broker, Directory, Group, Image, Lag, Partition, Placement, Reading, Size, Topic, TopicSettings, Trouble,
+    Broker, Direction, Directory, Group, Image, Lag, Partition, Placement, Reading, Size, Topic, TopicSettings, Trouble,
 };
+use crate::survey::MARKERS_MAX;
 use crate::visitor::Sight;
 use crate::{Cluster, Operation, Operations, Problem, Series, Time};
 
@@ -81,14 +86,24 @@ impl View {
         &self.image.brokers
     }
 
+    /// Returns true if the brokers' addresses are those for clients. An operator gives the console another listener.
+    pub fn has_client_addresses(&self) -> bool {
+        self.cluster.platform().is_none()
+    }
+
     /// Returns the log directories of the brokers that answered; `None` without the right to describe the cluster.
     pub fn directories(&self) -> Option<&[Directory]> {
         self.may_describe_cluster().then_some(&self.image.directories)
     }
 
-    /// Returns the metadata quorum; `None` without that right, or if no controller answers.
-    pub fn metadata_log(&self) -> Option<&MetadataLog> {
-        self.image.metadata_log.as_ref().filter(|_| self.may_describe_cluster())
+    /// Returns true if a broker is not fenced, but has not answered in the last round.
+    pub fn is_silent(&self, broker: NodeId) -> bool {
+        self.image.is_silent(broker)
+    }
+
+    /// Returns the metadata quorum; `None` without that right.
+    pub fn quorum(&self) -> Option<&Observed<Quorum>> {
+        self.may_describe_cluster().then_some(&self.image.facts.quorum)
     }
 
     /// Returns the moves under way; `None` without that right.
@@ -214,7 +229,9 @@ impl View {
     pub fn report(&self) -> Report {
         let inspect = || {
             let mut report = inspect_cluster(&self.facts(), self.image.as_of);
-            report.findings.extend((!self.may_describe_cluster()).then(unchecked_for_lack_of_right));
+            report
+                .findings
+                .extend((self.sight.is_some() && !self.may_describe_cluster()).then(unchecked_for_lack_of_right));
             report
         };
         let Some(sight) = &self.sight else { return self.image.report.get_or_init(inspect).clone() };
@@ -244,12 +261,52 @@ impl View {
             (topic.name.to_string(), facts)
         });
         let topics = Observed::Known(Seen { as_of, value: topics.collect() });
-        if !self.may_describe_cluster() {
+        let mut facts = if self.sight.is_none() || self.may_describe_cluster() {
+            let directories = self.image.directories.iter().map(|one| Seen { as_of, value: one.facts.clone() });
+            ClusterFacts { directories: directories.collect(), is_restricted: self.hides_anything(), ..all.clone() }
+        } else {
             let (brokers, certificates) = (all.brokers.clone(), all.certificates.clone());
-            return ClusterFacts { brokers, topics, certificates, ..ClusterFacts::default() };
+            ClusterFacts { brokers, certificates, is_restricted: true, ..ClusterFacts::default() }
+        };
+        facts.gaps.extend(self.groups_gap().map(|problem| gap("some groups", &problem.answer)));
+        let is_unclear = |one: &GroupLag<'_>| {
+            one.lag.is_some_and(|lag| {
+                lag.time.is_none() || (lag.direction == Direction::Uncommitted && one.group.has_members())
+            })
+        };
+        let unclear = Vec::from_iter(self.groups().filter(is_unclear).map(|one| &one.group.id));
+        let reason = "a leader has not answered, or a partition has no commit";
+        facts.gaps.extend((!unclear.is_empty()).then(|| gap(&format!("the lag of {}", list(unclear)), reason)));
+        let readings = self.groups().flat_map(|one| one.readings().map(move |reading| (one.group, reading)));
+        let backlogs =
+            readings.filter_map(|(group, reading)| Some(Seen { as_of, value: self.backlog(group, reading)? }));
+        ClusterFacts { topics, backlogs: backlogs.collect(), ..facts }
+    }
+
+    fn backlog(&self, group: &Group, Reading { topic, commits, lag, seen_since, .. }: &Reading) -> Option<Backlog> {
+        // A new group needs some seconds for its first commit.
+        let is_new = self.image.as_of.0 - seen_since.0 < crate::image::BEHIND.as_millis() as i64;
+        let is_uncommitted = lag.direction == Direction::Uncommitted;
+        let seconds = lag.time.filter(|_| lag.is_behind() && !(is_uncommitted && is_new))?.as_secs_f64();
+        if lag.messages? <= MARKERS_MAX * commits.len() as u64 && !self.image.examined.contains(&group.id) {
+            return None;
         }
-        let directories = self.image.directories.iter().map(|one| Seen { as_of, value: one.facts.clone() });
-        ClusterFacts { topics, directories: directories.collect(), ..all.clone() }
+        let unread = commits.iter().filter(|(_, committed)| 0 <= committed.0).filter_map(|(number, committed)| {
+            let partition = self.image.topic(topic)?.partition(*number).filter(|_| self.may_describe_cluster())?;
+            let (start, end) = (partition.start()?.0, partition.end()?.0);
+            let share = (end - committed.0.max(start)) as f64 / (end - start).max(1) as f64;
+            Some((share * partition.bytes as f64, f64::from(partition.bytes_per_second)))
+        });
+        Some(Backlog {
+            group: group.id.to_string(),
+            topic: topic.to_string(),
+            seconds,
+            largest: unread.max_by(|a, b| a.0.total_cmp(&b.0)).unwrap_or_default(),
+            has_members: group.has_members(),
+            stands_still: matches!(lag.direction, Direction::Stalled | Direction::Stopped),
+            is_uncommitted,
+            catches_up: lag.direction == Direction::CatchingUp,
+        })
     }
 
     /// Returns whether the brokers list a topic for the visitor.
@@ -288,9 +345,9 @@ fn unchecked_for_lack_of_right() -> Finding {
     Finding {
         kind: Kind::Unchecked,
         severity: Severity::Note,
-        what: "This leaves out the metadata quorum, the disks, and topics that you may not see.".to_owned(),
+        what: "This leaves out the metadata quorum, the disks, the connectors, the registry, and topics that you may not see.".to_owned(),
         since: None,
-        why: "The quorum and the disks take the right Describe on the cluster.".to_owned(),
+        why: "All but the topics take the right Describe on the cluster.".to_owned(),
         remedy: "Ask an administrator for it, if you need them.".to_owned(),
         facts: Vec::new(),
         more_facts: 0,

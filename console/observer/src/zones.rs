@@ -1,14 +1,13 @@
 //! Reads the facts behind the cost of zones. A failure here is not a gap, because it says nothing about health.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ottla_advice::zones::{BrokerSettings, Load, Replica, Traffic};
+use ottla_advice::zones::BrokerSettings;
 use ottla_client::admin::configs::ResourceType;
 use ottla_vocabulary::NodeId;
 
 use crate::Observer;
-use crate::cluster::Directories;
 
 impl Observer {
     /// Returns the settings of the first of these brokers, which stand for those of all; `None` if they cannot be read.
@@ -30,23 +29,4 @@ impl Observer {
             parcel_bytes_min: number("ottla.diskless.parcel.min.bytes").unwrap_or(default.parcel_bytes_min),
         })
     }
-}
-
-/// Returns the replicas in these directories, with their hourly loads.
-pub(crate) fn traffic(directories: &Directories) -> Traffic {
-    if directories.values().all(Vec::is_empty) {
-        return Traffic::Unread;
-    }
-    if directories.values().flatten().all(|directory| directory.move_rate.is_none()) {
-        return Traffic::NotMeasured;
-    }
-    let mut topics: BTreeMap<String, Vec<Replica>> = BTreeMap::new();
-    for (broker, directory) in directories.iter().flat_map(|(id, all)| all.iter().map(move |one| (*id, one))) {
-        for (name, bytes) in &directory.replicas {
-            let load = directory.loads.get(name).map(|load| load.hourly);
-            let load = load.map(|load| Load { bytes_in: load.bytes_in as f32, bytes_out: load.bytes_out as f32 });
-            topics.entry(name.0.clone()).or_default().push(Replica { partition: name.1, broker, bytes: *bytes, load });
-        }
-    }
-    Traffic::Measured(topics)
 }

@@ -31,6 +31,8 @@ struct BrokerList {
     opening: Opening,
     findings: Vec<Finding>,
     nodes: Vec<NodeRow>,
+    /// The addresses for clients, one listener on each line; `null` if those of the nodes are meant for clients.
+    listeners: Option<String>,
     moves: Vec<MoveRow>,
     more_moves: usize,
     restarts: Vec<Restart>,
@@ -83,6 +85,9 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
         nodes::all(&view, platform.as_deref()).into_iter().map(|Listed { facts, row }| (facts, row)).unzip();
     let mut report = view.report();
     report.findings.retain(concerns_nodes);
+    if let Some(outage) = crate::today::outage(&view) {
+        report.findings = vec![outage];
+    }
     let mut moves = work::moves(&view);
     let (allowed, move_count) = (view.cluster_operations(), moves.len());
     moves.truncate(MOVES_MAX);
@@ -90,6 +95,7 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
         opening: summarize_brokers(&facts, &report.findings, move_count).into(),
         findings: Advice::from(report).findings,
         nodes: rows,
+        listeners: call.cluster.client_listeners(),
         more_moves: move_count - moves.len(),
         moves,
         restarts: platform.as_deref().map(work::restarts).unwrap_or_default(),

@@ -66,7 +66,9 @@ pub(crate) fn route(call: &Call) -> Result<Reply, Problem> {
 async fn pulse(call: &Call) -> Pulse {
     match call.view().await {
         Ok(view) => {
-            let Advice { summary, severity, .. } = crate::today::outage(&view).unwrap_or_else(|| view.report().into());
+            let Advice { summary, severity, .. } = Box::pin(crate::today::report(call, &view)).await.into();
+            let outage = crate::today::outage(&view).map(|outage| (outage.what, Some(Severity::Unknown)));
+            let (summary, severity) = outage.unwrap_or((summary, severity));
             let freshness = view.freshness();
             Pulse { as_of: Some(freshness.as_of), problem: freshness.problem, summary: Some(summary), severity }
         }

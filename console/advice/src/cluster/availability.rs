@@ -4,12 +4,23 @@ use std::collections::BTreeSet;
 
 use ottla_vocabulary::{Duration, NodeId};
 
-use super::{ClusterFacts, Partition, Quorum};
+use super::{Broker, ClusterFacts, Partition, Quorum};
 use crate::report::{Fact, Finding, Kind, Seen, Severity, Since};
 use crate::words::{self, agreeing, list, named, subject};
 
 /// A voter counts as away after this long. A healthy one catches up twice a second.
-pub const VOTER_BEHIND_MAX: Duration = Duration::from_secs(5);
+const VOTER_BEHIND_MAX: Duration = Duration::from_secs(5);
+
+const NO_MAJORITY: &str = "The metadata quorum has lost its majority.";
+const NO_CONTROLLER: &str = "No active controller answers.";
+
+/// The nodes that are missing, which the first sentence always names.
+pub(crate) struct Absences {
+    pub(crate) fenced: Vec<NodeId>,
+    pub(crate) silent: Vec<NodeId>,
+    /// The voters that do not keep up, other than those brokers.
+    pub(crate) voters: Vec<NodeId>,
+}
 
 /// A partition that lacks replicas.
 struct Degraded<'a> {
@@ -36,23 +47,51 @@ pub(super) fn inspect(facts: &ClusterFacts) -> Vec<Finding> {
     let mut findings: Vec<Finding> =
         [Kind::NoLeader, Kind::BelowMinIsr, Kind::ReplicasMissing].into_iter().filter_map(of_kind).collect();
     findings.extend(facts.quorum.known().and_then(|quorum| of_quorum(facts, quorum)));
-    findings.extend(facts.controller_silence.as_ref().map(of_silence));
+    findings.extend(of_lost_controller(facts));
+    findings.extend(of_silent_brokers(facts));
     findings.extend(of_idle_brokers(facts, &degraded));
     findings
 }
 
-/// Returns the sentence of a finding, after one that names the brokers whose absence has caused it.
-pub(super) fn with_cause(facts: &ClusterFacts, finding: &Finding) -> String {
-    let brokers = facts.brokers.known().into_iter().flat_map(|brokers| &brokers.value);
-    let away: Vec<NodeId> = brokers.filter(|(_, broker)| broker.is_fenced).map(|(id, _)| *id).collect();
-    let cause = format!("{} {} away.", named("Broker", &away), agreeing(away.len(), ["is", "are"]));
-    match finding.kind {
-        _ if away.is_empty() => finding.what.clone(),
-        Kind::NodeAway if finding.what.contains("broker") => cause,
-        Kind::NoLeader | Kind::BelowMinIsr | Kind::ReplicasMissing | Kind::QuorumAtRisk | Kind::NodeAway => {
-            format!("{cause} {}", finding.what)
+/// Returns true for the finding that outranks all others, because nothing recovers until the quorum is back.
+pub(super) fn is_lost_quorum(finding: &Finding) -> bool {
+    [NO_MAJORITY, NO_CONTROLLER].contains(&finding.what.as_str())
+}
+
+impl Quorum {
+    /// Returns the voters that do not keep up.
+    pub fn away(&self) -> Vec<NodeId> {
+        let away = self.voters.iter().filter(|(_, behind)| behind.is_none_or(|behind| VOTER_BEHIND_MAX < behind));
+        away.map(|(id, _)| *id).collect()
+    }
+}
+
+impl Absences {
+    pub(super) fn of(facts: &ClusterFacts) -> Absences {
+        let brokers = |is_meant: fn(&Broker) -> bool| -> Vec<NodeId> {
+            let all = facts.brokers.known().into_iter().flat_map(|brokers| &brokers.value);
+            all.filter(|(_, broker)| is_meant(broker)).map(|(id, _)| *id).collect()
+        };
+        let (fenced, silent) = (brokers(|one| one.is_fenced), brokers(|one| one.silence.is_some()));
+        let mut voters = facts.quorum.known().map(|quorum| quorum.value.away()).unwrap_or_default();
+        voters.retain(|id| !fenced.contains(id) && !silent.contains(id));
+        Absences { fenced, silent, voters }
+    }
+
+    /// Returns the sentences that name these nodes, and that of the worst finding.
+    pub(crate) fn sentence(&self, worst: Option<&Finding>) -> String {
+        let causes = [
+            ("Broker", &self.fenced, ["is away", "are away"]),
+            ("Broker", &self.silent, ["does not answer", "do not answer"]),
+            ("Controller", &self.voters, ["is away", "are away"]),
+        ];
+        let causes = causes.into_iter().filter(|(_, ids, _)| !ids.is_empty());
+        let causes = causes.map(|(noun, ids, verbs)| format!("{} {}.", named(noun, ids), agreeing(ids.len(), verbs)));
+        let mut sentences: Vec<String> = causes.collect();
+        if let Some(worst) = worst.filter(|worst| worst.kind != Kind::NodeAway || sentences.is_empty()) {
+            sentences.insert(if is_lost_quorum(worst) { 0 } else { sentences.len() }, worst.what.clone());
         }
-        _ => finding.what.clone(),
+        sentences.join(" ")
     }
 }
 
@@ -159,8 +198,7 @@ fn of_idle_brokers(facts: &ClusterFacts, degraded: &[Degraded<'_>]) -> Option<Fi
 
 fn of_quorum(facts: &ClusterFacts, quorum: &Seen<Quorum>) -> Option<Finding> {
     let voters = &quorum.value.voters;
-    let away = voters.iter().filter(|(_, behind)| behind.is_none_or(|behind| VOTER_BEHIND_MAX < behind));
-    let away: Vec<NodeId> = away.map(|(id, _)| *id).collect();
+    let away = quorum.value.away();
     let (working, majority) = (voters.len() - away.len(), voters.len() / 2 + 1);
     let voter_facts = voters.iter().map(|(id, behind)| {
         quorum.fact(match behind {
@@ -181,7 +219,7 @@ fn of_quorum(facts: &ClusterFacts, quorum: &Seen<Quorum>) -> Option<Finding> {
     let is_large = facts.brokers.known().is_some_and(|brokers| 1 < brokers.value.len());
     let (kind, severity, what, remedy) = match (away.is_empty(), working <= majority) {
         (false, true) if working < majority => {
-            (Kind::QuorumAtRisk, Severity::ActNow, "The metadata quorum has no majority.".to_owned(), bring_back)
+            (Kind::QuorumAtRisk, Severity::ActNow, NO_MAJORITY.to_owned(), bring_back)
         }
         (false, true) => (
             Kind::QuorumAtRisk,
@@ -211,15 +249,42 @@ fn of_quorum(facts: &ClusterFacts, quorum: &Seen<Quorum>) -> Option<Finding> {
     )
 }
 
-fn of_silence(error: &Seen<String>) -> Finding {
+fn of_lost_controller(facts: &ClusterFacts) -> Option<Finding> {
+    let gap = facts.quorum.gap().filter(|_| facts.lacks_controller)?;
+    let Absences { fenced, silent, .. } = Absences::of(facts);
+    // Only the active controller tells who votes, so these are the voters from before.
+    let voters = Vec::from_iter(facts.quorum.last().into_iter().flat_map(|quorum| quorum.value.voters.keys()));
+    let away = voters.iter().filter(|id| fenced.contains(id) || silent.contains(id)).count();
+    let (what, cause) = match 0 < away && voters.len() <= 2 * away {
+        true => (NO_MAJORITY, NO_CONTROLLER),
+        false => (
+            NO_CONTROLLER,
+            "The quorum has lost its majority, is electing a leader, or is cut off from the broker that was asked.",
+        ),
+    };
+    let controllers = if voters.is_empty() { "the controllers".to_owned() } else { named("controller", voters) };
     let texts = [
-        "No active controller answers.",
-        "The quorum has lost its majority, is electing a leader, or is cut off from the broker that was asked. Meanwhile no \
-         leader can be elected, and that broker's view of the cluster may be out of date.",
-        "Check that a majority of the controllers runs, and that they reach each other.",
+        what.to_owned(),
+        format!(
+            "{cause} Meanwhile no leader can be elected, and the leaders and replicas that brokers report may be out of date."
+        ),
+        format!("Check that a majority of {controllers} runs, and that they reach each other."),
     ];
-    let fact = error.fact(format!("DescribeQuorum failed: {}", error.value));
-    Finding::new(Kind::QuorumAtRisk, Severity::ActNow, texts.map(str::to_owned)).with([fact])
+    let fact = Fact { text: format!("DescribeQuorum failed: {}", gap.error), as_of: gap.as_of };
+    Some(Finding::new(Kind::QuorumAtRisk, Severity::ActNow, texts).with([fact]))
+}
+
+fn of_silent_brokers(facts: &ClusterFacts) -> Option<Finding> {
+    let (brokers, silent) = (facts.brokers.known()?, Absences::of(facts).silent);
+    let texts = [
+        format!("{} not answer.", subject(silent.len(), "broker", ["does", "do"])),
+        "Clients are still sent to a broker that is not fenced, even if it is down, frozen or cut off from them."
+            .to_owned(),
+        format!("Check the process and the advertised address of {}.", named("broker", &silent)),
+    ];
+    let errors = brokers.value.iter().filter_map(|(id, one)| Some(format!("broker {id}: {}", one.silence.as_ref()?)));
+    let finding = Finding::new(Kind::NodeAway, Severity::ActNow, texts).with(errors.map(|error| brokers.fact(error)));
+    (!silent.is_empty()).then_some(finding)
 }
 
 fn is_away(facts: &ClusterFacts, id: NodeId) -> bool {

@@ -9,7 +9,10 @@ use crate::report::{Finding, Kind, Seen, Severity, Since};
 use crate::words::{self, DAY, agreeing, bytes, duration, named, seconds_between};
 
 /// The share of a volume from which it is reported even if it does not grow.
-const NEARLY_FULL: f64 = 0.9;
+pub(crate) const NEARLY_FULL: f64 = 0.9;
+
+/// A volume that will be full within this many seconds needs a look, and within a day it needs action.
+pub const FILLING_SOON: f64 = 14.0 * DAY;
 
 /// How long before its end a certificate is reported, and from when on that is urgent.
 const CERTIFICATE_WARNING: f64 = 14.0 * DAY;
@@ -39,7 +42,8 @@ fn full(facts: &ClusterFacts, now: Timestamp) -> Option<Finding> {
         .filter_map(|one| {
             let (total, free) = one.value.space.filter(|(total, _)| 0 < *total)?;
             let settings = |topic: &str| facts.topics.known()?.value.get(topic)?.settings;
-            let (used, left) = (1.0 - free as f64 / total as f64, seconds_until_full(&one.value, settings, DAY));
+            let (used, left) =
+                (1.0 - free as f64 / total as f64, seconds_until_full(&one.value, settings, FILLING_SOON));
             (left.is_some() || NEARLY_FULL <= used).then_some((left.unwrap_or(f64::INFINITY), used, one))
         })
         .collect();
@@ -57,7 +61,8 @@ fn full(facts: &ClusterFacts, now: Timestamp) -> Option<Finding> {
             "{place} will be full in {}, at {at}, if writes continue as in the last {measured}.",
             duration(left)
         );
-        (Severity::ActNow, what, format!("Retention will not free space in time.{}", busiest.unwrap_or_default()))
+        let severity = if left < DAY { Severity::ActNow } else { Severity::Look };
+        (severity, what, format!("Retention will not free space in time.{}", busiest.unwrap_or_default()))
     } else {
         (
             Severity::Look,

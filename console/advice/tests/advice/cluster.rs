@@ -2,7 +2,7 @@
 
 use ottla_advice::Kind::*;
 use ottla_advice::cluster::{SlowRequests, *};
-use ottla_advice::{Kind, Seen};
+use ottla_advice::{Kind, Observed, Seen};
 use ottla_vocabulary::{Duration, NodeId};
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ fn healthy() -> ClusterFacts {
     ClusterFacts {
         brokers: known(NODES.map(|id| (id, Broker::default())).into()),
         topics: known([("orders".to_owned(), orders)].into()),
-        quorum: known(Quorum { voters, last_fetches: NODES.map(|id| (id, at(0))).into() }),
+        quorum: known(Quorum { leader: Some(NODES[0]), voters, last_fetches: NODES.map(|id| (id, at(0))).into() }),
         directories: NODES.map(directory).into(),
         ..ClusterFacts::default()
     }
@@ -115,8 +115,13 @@ fn outages() {
         value(&mut facts.quorum).voters.extend([(NodeId(4), Some(Duration::ZERO)), (NodeId(5), None)]);
     });
     cases.cluster("no controller answers", &[QuorumAtRisk], |facts| {
-        (facts.quorum, facts.controller_silence) =
-            (Default::default(), Some(seen("no response within 5 s".to_owned())));
+        (facts.quorum, facts.lacks_controller) =
+            (Observed::Missing(Some(gap("the quorum", "no response within 5 s"))), true);
+    });
+    cases.cluster("two nodes die, and nobody can fence them", &[QuorumAtRisk, NodeAway], |facts| {
+        let before = facts.quorum.known().unwrap().clone();
+        (facts.quorum, facts.lacks_controller) = (Observed::Stale(before, gap("the quorum", "no response")), true);
+        [2, 3].into_iter().for_each(|id| broker(facts, id).silence = Some("connection refused".to_owned()));
     });
     insta::assert_snapshot!(cases.0);
 }
@@ -125,7 +130,8 @@ fn outages() {
 fn what_runs_out() {
     let mut cases = Cases::default();
     cases.cluster("a disk fills", &[DiskFull], |facts| write(facts, 2.0));
-    cases.cluster("it takes more than a day", &[], |facts| write(facts, 0.5));
+    cases.cluster("it takes more than a day", &[DiskFull], |facts| write(facts, 0.5));
+    cases.cluster("it takes more than 14 days", &[], |facts| write(facts, 0.01));
     cases.cluster("retention by time keeps up", &[], |facts| {
         write(facts, 2.0);
         settings(facts).retention = Some(Duration::from_secs(6 * 3600));
@@ -152,6 +158,25 @@ fn what_runs_out() {
         let share = |id, percent| Share { dimension: "disk usage".to_owned(), broker: NodeId(id), percent };
         facts.skew = known(vec![share(3, 0), share(1, 150)]);
     });
+    insta::assert_snapshot!(cases.0);
+}
+
+#[test]
+fn groups_and_rights() {
+    let behind = |facts: &mut ClusterFacts, hours: f64, has_members, stands_still| {
+        let (group, topic, seconds) = ("billing".to_owned(), "orders".to_owned(), hours * 3600.0);
+        facts.backlogs.push(seen(Backlog { group, topic, seconds, has_members, stands_still, ..Backlog::default() }));
+    };
+    let mut cases = Cases::default();
+    cases.cluster("a stopped group has days left", &[], |facts| behind(facts, 24.0, false, true));
+    cases.cluster("it has hours left", &[DeletedUnread], |facts| behind(facts, 160.0, false, true));
+    cases.cluster("its backlog fills the partition", &[DeletedUnread], |facts| {
+        behind(facts, 1.0, false, true);
+        (facts.backlogs[0].value.largest, settings(facts).retention_bytes) = ((900.0, 1.0), Some(1000));
+    });
+    cases.cluster("a group is stuck", &[PartitionStuck], |facts| behind(facts, 0.01, true, true));
+    cases.cluster("a group was not watched", &[TooSlow], |facts| behind(facts, 1.0, true, false));
+    cases.cluster("the reader may not see everything", &[], |facts| facts.is_restricted = true);
     insta::assert_snapshot!(cases.0);
 }
 

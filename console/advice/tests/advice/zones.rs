@@ -29,7 +29,7 @@ struct Cluster {
 impl Cluster {
     /// Takes a letter for the rack of each broker, or `-` for none.
     fn new(racks: &str) -> Cluster {
-        let broker = |rack: char| Broker { is_fenced: false, rack: (rack != '-').then(|| rack.to_string()) };
+        let broker = |rack: char| Broker { rack: (rack != '-').then(|| rack.to_string()), ..Broker::default() };
         let brokers = known((0..).map(NodeId).zip(racks.chars().map(broker)).collect());
         let facts = ClusterFacts { brokers, topics: known(BTreeMap::new()), ..ClusterFacts::default() };
         let settings = Some(BrokerSettings { window: Duration::from_millis(250), ..BrokerSettings::default() });

@@ -1,10 +1,11 @@
 //! A connection to each running broker, for requests that go to all of them at once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use ottla_advice::{ClusterFacts, Observed};
 use ottla_client::admin::check;
 use ottla_client::any_broker::AnyBroker;
 use ottla_client::connection::{Answer, Connection};
@@ -25,7 +26,7 @@ pub(crate) struct Brokers {
     pub(crate) any: AnyBroker,
     settings: Settings,
     connections: BTreeMap<NodeId, Connection>,
-    /// The brokers that have not answered since the last lookup. They are not asked again before the next.
+    /// The brokers that have not answered in this round. They are not asked again before the next.
     silent: Failures,
 }
 
@@ -44,7 +45,6 @@ impl Brokers {
         for (id, address) in addresses {
             self.connections.entry(id).or_insert_with(|| Connection::new(vec![address], self.settings.clone()));
         }
-        self.silent.clear();
         Ok(operations)
     }
 
@@ -55,6 +55,17 @@ impl Brokers {
         let mut ids = self.ids();
         ids.sort_by_key(|id| failures.contains_key(id));
         Ok(ids.into_iter().filter_map(|id| self.address(id)).collect())
+    }
+
+    /// Notes the brokers that have not answered in this round, and returns the others.
+    pub(super) fn end_round(&mut self, facts: &mut ClusterFacts) -> BTreeSet<NodeId> {
+        let silent = std::mem::take(&mut self.silent);
+        if let Observed::Known(brokers) = &mut facts.brokers {
+            for (id, broker) in brokers.value.iter_mut().filter(|(_, broker)| !broker.is_fenced) {
+                broker.silence = silent.get(id).map(ToString::to_string);
+            }
+        }
+        self.connections.keys().copied().filter(|id| !silent.contains_key(id)).collect()
     }
 
     pub(crate) fn ids(&self) -> Vec<NodeId> {

@@ -1,6 +1,6 @@
 //! Reads the log directories: the sizes of partitions and topics, how fast they grow, and their loads.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_advice::cluster::Growth;
@@ -10,23 +10,18 @@ use ottla_observer::gap;
 use ottla_vocabulary::NodeId;
 use ottla_wire::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 
+use super::Interval;
 use super::brokers::Brokers;
-use super::{Interval, RATE_SECONDS};
 use crate::Operation;
 use crate::image::{Directory, Image, Size};
 
-/// The window of the averages that our brokers keep, in seconds. Apache's brokers keep none.
-const LOAD_SECONDS: i32 = 300;
+/// The windows of the averages that our brokers keep, in seconds. Apache's brokers keep none.
+const WINDOWS: [i32; 2] = [300, 3600];
 
-/// The window of the averages behind the cost of zones. It is the longest that the brokers keep.
-const COST_SECONDS: i32 = 3600;
+const DAY: f64 = 86_400.0;
 
 /// The most partitions for which those averages are requested. They make a response four times as large.
 const LOAD_PARTITIONS_MAX: usize = 20_000;
-
-/// The window of a directory's net growth, and the time that it must cover before it is shown.
-const GROWTH_SECONDS: f64 = 3600.0;
-const GROWTH_SECONDS_MIN: f64 = 60.0;
 
 /// A replica as one broker reports it.
 struct Replica {
@@ -34,17 +29,13 @@ struct Replica {
     number: u32,
     directory: u32,
     bytes: u64,
-    /// The broker's own average of the bytes appended per second.
-    load: Option<f32>,
 }
 
-/// Reads the directories, and returns the brokers that have answered.
-pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Image) -> BTreeSet<NodeId> {
-    let mut answering = BTreeSet::from_iter(brokers.ids());
+pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Image, is_thorough: bool) {
     if !image.operations.contains(Operation::Describe) {
-        return answering;
+        return image.facts.gaps.push(gap("the disks", "the right Describe on the cluster is missing"));
     }
-    let include_load = image.partitions() <= LOAD_PARTITIONS_MAX;
+    let include_load = is_thorough || image.partitions() <= LOAD_PARTITIONS_MAX;
     let (request, mut replicas) =
         (DescribeLogDirsRequest { topics: None, include_load, ..Default::default() }, Vec::new());
     let needs_traffic = has_zones(&image.facts);
@@ -60,9 +51,7 @@ pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Imag
         }
         Ok(())
     });
-    let failures = asking.await;
-    for (broker, error) in failures {
-        answering.remove(&broker);
+    for (broker, error) in asking.await {
         image.facts.gaps.push(gap(&format!("the disks of broker {broker}"), error));
     }
     let interval = Interval::between(before, image);
@@ -76,17 +65,16 @@ pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Imag
             measure_directory(directory, earlier, interval);
         }
     }
-    add_growing(&replicas, image, interval);
+    add_growing(&replicas, image);
     image
         .directories
         .sort_by(|one, other| (one.facts.broker, &one.facts.path).cmp(&(other.facts.broker, &other.facts.path)));
-    answering
 }
 
 fn read_broker(broker: NodeId, response: &DescribeLogDirsResponse<'_>, image: &mut Image, replicas: &mut Vec<Replica>) {
     let size = |bytes: i64| u64::try_from(bytes).ok();
     for result in &response.results {
-        let (mut count, mut total, mut arriving) = (0, 0_u64, Vec::new());
+        let (mut count, mut total, mut arriving, mut written) = (0, 0_u64, Vec::new(), [0.0; 2]);
         for topic in &result.topics {
             let place = image.topic_place(&topic.name);
             for partition in &topic.partitions {
@@ -99,31 +87,31 @@ fn read_broker(broker: NodeId, response: &DescribeLogDirsResponse<'_>, image: &m
                 let Some(place) = place.filter(|place| image.topics[*place].partition(number).is_some()) else {
                     continue;
                 };
-                let load = partition.loads.iter().find(|load| load.window_seconds == LOAD_SECONDS);
-                let load = load.map(|load| load.bytes_in as f32).filter(|rate| rate.is_finite() && 0.0 <= *rate);
+                for (sum, window) in written.iter_mut().zip(WINDOWS) {
+                    // The average of a young replica covers less than the window, and would magnify a burst.
+                    let load = partition.loads.iter().find(|load| load.window_seconds == window);
+                    let bytes = load.map(|load| load.bytes_in * f64::from(load.covered_ms) / 1000.0);
+                    *sum += bytes.filter(|bytes| bytes.is_finite()).unwrap_or(0.0) / f64::from(window);
+                }
                 let directory = image.directories.len() as u32;
-                replicas.push(Replica { topic: place as u32, number: number as u32, directory, bytes, load });
+                replicas.push(Replica { topic: place as u32, number: number as u32, directory, bytes });
             }
         }
-        let has_averages = replicas.last().is_some_and(|replica| replica.load.is_some());
         let facts = ottla_advice::cluster::Directory {
             broker,
             path: result.log_dir.to_string(),
             is_offline: result.error_code != 0,
             space: size(result.total_bytes).zip(size(result.usable_bytes)),
             growing: Vec::new(),
-            measured_over: Duration::from_secs_f64(if has_averages { LOAD_SECONDS.into() } else { RATE_SECONDS }),
+            measured_over: Duration::ZERO,
         };
         image.directories.push(Directory {
             facts,
             is_cordoned: result.is_cordoned,
             replicas: count,
             bytes: total,
-            growth_per_second: None,
             arriving,
-            net_rate: 0.0,
-            seen_since: image.as_of,
-            grown_at: None,
+            written,
         });
     }
 }
@@ -138,7 +126,7 @@ fn add_traffic(broker: NodeId, response: &DescribeLogDirsResponse<'_>, traffic: 
     for result in &response.results {
         for topic in &result.topics {
             let replicas = topic.partitions.iter().filter(|one| !one.is_future_key).map(|one| {
-                let load = one.loads.iter().find(|load| load.window_seconds == COST_SECONDS);
+                let load = one.loads.iter().find(|load| load.window_seconds == WINDOWS[1]);
                 let rates = load.map(|load| [load.bytes_in as f32, load.bytes_out as f32]);
                 let rates = rates.filter(|rates| rates.iter().all(|rate| rate.is_finite() && 0.0 <= *rate));
                 let load = rates.map(|[bytes_in, bytes_out]| Load { bytes_in, bytes_out });
@@ -161,6 +149,11 @@ fn measure_topics(replicas: &[Replica], image: &mut Image, interval: Interval) {
             let rate = interval.rate(partition.bytes_per_second.into(), grown, topic.seen_since) as f32;
             (partition.bytes, partition.bytes_per_second) = (largest.bytes, topic.size.map_or(0.0, |_| rate));
         }
+        // A partition that was never reported would count as empty.
+        let reported = of_topic.chunk_by(|one, other| one.number == other.number).count();
+        if topic.size.is_none() && reported < topic.partitions.len() {
+            continue;
+        }
         topic.size = Some(Size {
             bytes: topic.partitions.iter().map(|partition| partition.bytes).fold(0, u64::saturating_add),
             stored_bytes: of_topic.iter().map(|replica| replica.bytes).fold(0, u64::saturating_add),
@@ -169,26 +162,32 @@ fn measure_topics(replicas: &[Replica], image: &mut Image, interval: Interval) {
     }
 }
 
+/// Averages the growth of a directory, unless its broker does.
 fn measure_directory(directory: &mut Directory, earlier: &Directory, interval: Interval) {
-    let change = directory.bytes as f64 - earlier.bytes as f64;
-    directory.seen_since = earlier.seen_since;
-    directory.net_rate = interval.average(GROWTH_SECONDS, earlier.net_rate, change, earlier.seen_since);
-    let is_long_enough = GROWTH_SECONDS_MIN <= interval.seconds_since(earlier.seen_since);
-    directory.growth_per_second = is_long_enough.then_some(directory.net_rate);
-    directory.grown_at = (0.0 < change).then_some(interval.until).or(earlier.grown_at);
+    if directory.written == [0.0; 2] {
+        let (grown, seconds) =
+            (directory.bytes.saturating_sub(earlier.bytes) as f64, interval.seconds_since(interval.from));
+        let windows = WINDOWS.map(f64::from);
+        directory.written = [0, 1].map(|at| earlier.written[at] * (-seconds / windows[at]).exp() + grown / windows[at]);
+    }
 }
 
-/// Lists the growing replicas of each directory. A broker's average outlasts a burst, so it counts only while the directory
-/// is seen to grow.
-fn add_growing(replicas: &[Replica], image: &mut Image, interval: Interval) {
+/// Lists the growing replicas of each directory, with the lower of the present and the average rate, so that one burst is
+/// not continued. A forecast of less than a day takes the average of five minutes, and a longer one that of an hour.
+fn add_growing(replicas: &[Replica], image: &mut Image) {
     for replica in replicas {
-        let (topic, directory) =
-            (&image.topics[replica.topic as usize], &mut image.directories[replica.directory as usize]);
-        let rate = f64::from(replica.load.unwrap_or(topic.partitions[replica.number as usize].bytes_per_second));
+        let topic = &image.topics[replica.topic as usize];
+        let rate = f64::from(topic.partitions[replica.number as usize].bytes_per_second);
         // Slower replicas fill no disk, and a large cluster has many of them.
-        if 1.0 <= rate && directory.grown_at.is_some_and(|at| interval.seconds_since(at) < RATE_SECONDS) {
+        if 1.0 <= rate {
             let growth = Growth { topic: topic.name.to_string(), bytes: replica.bytes, bytes_per_second: rate };
-            directory.facts.growing.push(growth);
+            image.directories[replica.directory as usize].facts.growing.push(growth);
         }
+    }
+    for Directory { facts, written, .. } in &mut image.directories {
+        let window = usize::from(facts.space.is_none_or(|(_, free)| written[0] * DAY < free as f64));
+        let present: f64 = facts.growing.iter().map(|one| one.bytes_per_second).sum();
+        facts.growing.iter_mut().for_each(|one| one.bytes_per_second *= (written[window] / present).min(1.0));
+        facts.measured_over = Duration::from_secs_f64(WINDOWS[window].into());
     }
 }

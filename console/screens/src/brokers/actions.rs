@@ -34,10 +34,11 @@ pub(super) struct RestartInput {
 
 /// Returns the partitions whose preferred replica is in sync but does not lead, each with its leader and that replica.
 pub(super) fn misplaced(view: &View) -> impl Iterator<Item = (PartitionName, NodeId, NodeId)> {
-    view.topics().flat_map(|topic| {
+    view.topics().flat_map(move |topic| {
         (0_i32..).zip(&topic.partitions).filter_map(move |(number, partition)| {
             let (leader, preferred) = (partition.placement.leader?, *partition.placement.replicas.first()?);
-            let is_due = leader != preferred && partition.placement.in_sync.contains(&preferred);
+            let is_due =
+                leader != preferred && partition.placement.in_sync.contains(&preferred) && !view.is_silent(preferred);
             is_due.then(|| ((topic.name.to_string(), number), leader, preferred))
         })
     })
@@ -50,6 +51,7 @@ pub(super) async fn elect(call: &Call) -> Result<Reply, Problem> {
     let text = "No data is copied. Clients of these partitions retry once, at the new leader.";
     let mut preview = Preview::new(call, "Elect preferred leaders")
         .command("ottla topics elect-leaders")
+        .stands_on(&due)
         .consequence(Severity::Note, text)
         .requires(view.cluster_operations(), Operation::Alter, "the cluster");
     if due.is_empty() {
@@ -98,7 +100,10 @@ pub(super) async fn restart(call: &Call) -> Result<Reply, Problem> {
     let node = nodes::one(&view, platform.as_deref(), &action.input.node.to_string())?.facts;
     // The pod is annotated with the console's rights, so the visitor's are not taken from memory.
     let allowed = call.visitor.admin().await?.cluster_operations().await.tried("check your rights")?;
-    let preview = Preview::new(call, format!("Restart node {}", node.id));
+    // A pod that has restarted since the preview is not restarted again.
+    let pod =
+        platform.as_ref().and_then(|facts| facts.pod(node.id)).map(|pod| (pod.since.map(|at| at.0), pod.restarts));
+    let preview = Preview::new(call, format!("Restart node {}", node.id)).stands_on(pod);
     let mut draft = Draft::new(preview.requires(allowed, Operation::Alter, "the cluster"));
     match restart_of(platform.as_deref(), node.id) {
         Err(Refusal { reason, remedy }) => draft = draft.invalid(reason, remedy),
@@ -139,11 +144,13 @@ fn leader_changes(view: &View, elections: &[(PartitionName, NodeId, NodeId)]) ->
 fn exposure(view: &View, node: NodeId) -> Exposure {
     let mut exposure = Exposure::default();
     for topic in view.topics() {
-        let in_sync_min = view.settings(topic).map_or(1, |settings| settings.in_sync_min);
+        let in_sync_min = view.settings(topic).map(|settings| settings.in_sync_min);
         for placement in topic.partitions.iter().map(|one| &one.placement).filter(|one| one.in_sync.contains(&node)) {
-            match placement.replicas.len() {
-                1 => exposure.only_copies += 1,
-                replicas => exposure.at_minimum += usize::from(placement.in_sync.len() <= in_sync_min.min(replicas)),
+            let others = placement.in_sync.iter().filter(|id| **id != node && !view.is_silent(**id)).count();
+            match (placement.replicas.len(), in_sync_min) {
+                (1, _) => exposure.only_copies += 1,
+                (_, None) if 0 < others => exposure.unknown += 1,
+                (replicas, least) => exposure.at_minimum += usize::from(others < least.unwrap_or(1).min(replicas)),
             }
         }
     }

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_advice::brokers::{FORECAST_MAX, Node, Volume};
-use ottla_advice::cluster::{VOTER_BEHIND_MAX, seconds_until_full};
-use ottla_client::admin::members::MetadataLog;
+use ottla_advice::brokers::{FORECAST_MAX, Node, Presence, Volume};
+use ottla_advice::cluster::seconds_until_full;
 use ottla_console_cluster::image::Directory;
 use ottla_console_cluster::kubernetes::{Facts, Pod};
 use ottla_console_cluster::{Exact, Problem, Severity, Time, View};
@@ -24,9 +23,11 @@ pub(super) struct Listed {
 pub(super) struct NodeRow {
     id: i32,
     is_broker: bool,
-    is_away: bool,
+    /// A word such as "Away"; `null` if it is up.
+    absence: Option<(Severity, String)>,
     /// `null` if it does not vote, or the quorum is not known.
     vote: Option<Vote>,
+    /// `null` if the console uses a listener that is not for clients.
     address: Option<String>,
     rack: Option<String>,
     leaders: usize,
@@ -53,9 +54,10 @@ struct VolumeRow {
     free_bytes: Option<Exact>,
     /// The share that is in use, from 0 to 1.
     used: Option<f64>,
-    replicas: usize,
-    /// The size of its replicas.
-    bytes: Exact,
+    /// `null` if it is offline.
+    replicas: Option<usize>,
+    /// The size of its replicas, likewise.
+    bytes: Option<Exact>,
     /// A phrase such as "full in 9 days at this pace"; `null` if there is no concern.
     outlook: Option<(Severity, String)>,
 }
@@ -83,24 +85,33 @@ struct Counts {
 
 /// Returns the nodes by id.
 pub(super) fn all(view: &View, platform: Option<&Facts>) -> Vec<Listed> {
-    let (counts, votes) = (counts(view), view.metadata_log().map(votes).unwrap_or_default());
+    let (counts, votes) = (counts(view), votes(view));
+    let (is_stale, shows_addresses) = (view.freshness().problem.is_some(), view.has_client_addresses());
     let brokers: BTreeMap<_, _> = view.brokers().iter().map(|broker| (broker.id, broker)).collect();
     // Older clusters do not list a broker that is down, but its replicas still name it.
     let ids: BTreeSet<NodeId> = brokers.keys().chain(votes.keys()).chain(counts.keys()).copied().collect();
     let listed = ids.into_iter().map(|id| {
-        let (broker, vote) = (brokers.get(&id), votes.get(&id).copied());
+        let (broker, vote) = (brokers.get(&id), votes.get(&id).copied().flatten().filter(|_| !is_stale));
         let Counts { leaders, replicas, out_of_sync } = counts.get(&id).copied().unwrap_or_default();
         let is_broker = broker.is_some() || 0 < replicas;
         let is_away = if is_broker { broker.is_none_or(|one| one.is_fenced) } else { vote == Some(Vote::Behind) };
+        let (presence, absence) = match () {
+            () if is_stale || (!is_broker && vote.is_none()) => {
+                (Presence::Unknown, Some((Severity::Unknown, "Not known")))
+            }
+            () if is_away => (Presence::Away, Some((Severity::Look, "Away"))),
+            () if view.is_silent(id) => (Presence::Silent, Some((Severity::ActNow, "No answer"))),
+            () => (Presence::Up, None),
+        };
         let directories = view.directories().unwrap_or_default().iter().filter(|one| one.facts.broker == id);
         let (volumes, volume_rows) = directories.map(|directory| volume(view, directory)).unzip();
         let is_quorum_leader = vote == Some(Vote::Leader);
         let row = NodeRow {
             id: id.0,
             is_broker,
-            is_away,
+            absence: absence.map(|(severity, word)| (severity, word.to_owned())),
             vote,
-            address: broker.and_then(|broker| broker.address.clone()),
+            address: broker.and_then(|broker| broker.address.clone()).filter(|_| shows_addresses),
             rack: broker.and_then(|broker| broker.rack.clone()),
             leaders,
             replicas,
@@ -109,7 +120,7 @@ pub(super) fn all(view: &View, platform: Option<&Facts>) -> Vec<Listed> {
             pod: platform.and_then(|platform| platform.pod(id)).map(pod),
         };
         Listed {
-            facts: Node { id, is_broker, is_away, is_quorum_leader, leaders, replicas, out_of_sync, volumes },
+            facts: Node { id, is_broker, presence, is_quorum_leader, leaders, replicas, out_of_sync, volumes },
             row,
         }
     });
@@ -143,17 +154,18 @@ fn counts(view: &View) -> BTreeMap<NodeId, Counts> {
     counts
 }
 
-fn votes(log: &MetadataLog) -> BTreeMap<NodeId, Vote> {
-    let voters = log.replicas.iter().filter(|replica| replica.is_voter);
-    // The leader reports itself as caught up at the time of its response.
-    let earliest =
-        voters.clone().map(|voter| voter.caught_up.0).max().unwrap_or(0) - VOTER_BEHIND_MAX.as_millis() as i64;
-    let votes = voters.map(|voter| match voter.id {
-        id if log.leader == Some(id) => (id, Vote::Leader),
-        id if earliest <= voter.caught_up.0 => (id, Vote::CaughtUp),
-        id => (id, Vote::Behind),
-    });
-    votes.collect()
+/// Returns the voters. While no controller answers, they are those from before, and their votes are not known.
+fn votes(view: &View) -> BTreeMap<NodeId, Option<Vote>> {
+    let Some((observed, quorum)) = view.quorum().and_then(|one| Some((one, &one.last()?.value))) else {
+        return BTreeMap::new();
+    };
+    let away = quorum.away();
+    let vote = |id: NodeId| match id {
+        _ if quorum.leader == Some(id) => Vote::Leader,
+        _ if away.contains(&id) => Vote::Behind,
+        _ => Vote::CaughtUp,
+    };
+    quorum.voters.keys().map(|id| (*id, observed.known().map(|_| vote(*id)))).collect()
 }
 
 fn volume(view: &View, directory: &Directory) -> (Volume, VolumeRow) {
@@ -171,8 +183,8 @@ fn volume(view: &View, directory: &Directory) -> (Volume, VolumeRow) {
         total_bytes: space.map(|(total, _)| total.into()),
         free_bytes: space.map(|(_, free)| free.into()),
         used: volume.used,
-        replicas: directory.replicas,
-        bytes: directory.bytes.into(),
+        replicas: (!facts.is_offline).then_some(directory.replicas),
+        bytes: (!facts.is_offline).then(|| directory.bytes.into()),
         outlook: volume.outlook().map(|(severity, text)| (severity.into(), text)),
     };
     (volume, row)

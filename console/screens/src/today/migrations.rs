@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use ottla_advice::{ClusterFacts, Finding, Report, Severity, inspect_cluster};
+use ottla_advice::{Finding, Report};
 use ottla_console_cluster::{Call, Operation, Problem, Tried, View, now};
 use ottla_observer::gap;
 use ottla_observer::migration::{Migration, alias_of, inspect};
@@ -28,7 +28,7 @@ struct Followed {
 }
 
 /// Returns the report about the cluster, with the findings of its migrations.
-pub(super) async fn report(call: &Call, view: &View) -> Report {
+pub(crate) async fn report(call: &Call, view: &View) -> Report {
     let mut report = view.report();
     let deadline = Instant::now() + WAIT_MAX;
     let shared = call.cluster.part::<Mutex<Vec<Followed>>>();
@@ -49,7 +49,7 @@ pub(super) async fn report(call: &Call, view: &View) -> Report {
             };
             followed.due = Instant::now() + PAUSE;
         }
-        add(&mut report, &followed.findings);
+        report.add(&followed.findings);
     }
     report
 }
@@ -70,18 +70,7 @@ async fn catch_up(call: &Call, migration: &mut Migration) -> Result<(), Problem>
 }
 
 fn unchecked(alias: &str, error: &str) -> Vec<Finding> {
-    let gaps = vec![gap(&format!("the migration from {alias}"), error)];
-    inspect_cluster(&ClusterFacts { gaps, ..ClusterFacts::default() }, now()).findings
-}
-
-/// Adds findings, worst first. "The cluster is healthy" must not stand above an alarm.
-fn add(report: &mut Report, findings: &[Finding]) {
-    let known = report.findings.iter().map(|finding| finding.severity).min().unwrap_or(Severity::Note);
-    if let Some(worst) = findings.first().filter(|worst| worst.severity < known) {
-        report.summary.clone_from(&worst.what);
-    }
-    report.findings.extend_from_slice(findings);
-    report.findings.sort_by_key(|finding| finding.severity);
+    Vec::from_iter(Finding::of_gaps([&gap(&format!("the migration from {alias}"), error)]))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use ottla_advice::Kind;
 use ottla_advice::topics::{Totals, summarize_topics};
-use ottla_console_cluster::image::{Topic, Trouble};
+use ottla_console_cluster::image::{Direction, Topic, Trouble};
 use ottla_console_cluster::{Call, Exact, Freshness, Page, Problem, Refusal, Reply, Time, View, Window};
 use serde::Serialize;
 use ts_rs::TS;
@@ -51,7 +51,7 @@ struct TopicRow {
 struct SlowestReader {
     group: String,
     seconds_behind: Option<f64>,
-    is_behind: bool,
+    direction: Direction,
 }
 
 type Listed<'a> = (&'a Topic, Option<Trouble>);
@@ -98,6 +98,7 @@ fn totals<'a>(view: &View, listed: &[Listed<'a>]) -> Totals<'a> {
         messages_per_second: rates.clone().map(|(rate, _)| rate).sum(),
         busiest: rates.max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, name)| name),
         away: view.brokers().iter().filter(|broker| broker.is_fenced).map(|broker| broker.id).collect(),
+        is_stale: view.freshness().problem.is_some() || view.brokers().iter().any(|broker| view.is_silent(broker.id)),
         troubled: listed.iter().filter_map(|(topic, trouble)| Some((kind((*trouble)?), &*topic.name))).collect(),
     }
 }
@@ -130,7 +131,7 @@ fn row(view: &View, (topic, trouble): Listed<'_>, age: Option<ages::Age>) -> Top
         slowest: slowest.map(|(group, reading)| SlowestReader {
             group: group.id.to_string(),
             seconds_behind: reading.lag.time.map(|time| time.as_secs_f64()),
-            is_behind: reading.lag.is_behind(),
+            direction: reading.lag.direction,
         }),
     }
 }

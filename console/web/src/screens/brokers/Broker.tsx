@@ -75,8 +75,8 @@ export function Broker({ id }: { id: string }) {
                 />
               </Section>
             )}
-            {node.isBroker && !node.isAway && <Memory id={id} />}
-            {node.isBroker && !node.isAway && (
+            {node.isBroker && !node.absence && <Memory id={id} />}
+            {node.isBroker && !node.absence && (
               <Section title="Settings">
                 <Settings path={["brokers", id, "settings"]} />
               </Section>

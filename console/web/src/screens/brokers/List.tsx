@@ -4,6 +4,7 @@ import type { BrokerList, LeaderChange, MoveRow, NodeRow, RebalanceRow } from ".
 import {
   ActionDialog,
   Change,
+  Code,
   type Column,
   Count,
   Findings,
@@ -49,6 +50,7 @@ export function List() {
                 rowKey={(node) => String(node.id)}
                 rowTo={(node) => to(["brokers", node.id])}
               />
+              {answer.listeners && <Code label="Clients connect to">{answer.listeners}</Code>}
               {answer.hidden && (
                 <Notice>{`The quorum, the volumes and the moves are not shown. ${answer.hidden.reason}`}</Notice>
               )}
@@ -94,7 +96,7 @@ function nodeColumns(nodes: readonly NodeRow[]): Column<NodeRow>[] {
       has: (node) => node.vote,
       cell: ({ vote }) => (vote ? VOTES[vote] : <None />),
     },
-    { id: "address", header: "Address", cell: (node) => name(node.address) },
+    { id: "address", header: "Address", has: (node) => node.address, cell: (node) => name(node.address) },
     { id: "rack", header: "Rack", width: 128, has: (node) => node.rack, cell: (node) => name(node.rack) },
     { id: "leaders", header: "Leaders", align: "end", width: 88, cell: (node) => count(node, node.leaders) },
     { id: "replicas", header: "Replicas", align: "end", width: 96, cell: (node) => count(node, node.replicas) },

@@ -10,7 +10,7 @@ export function nameOf({ id, isBroker }: NodeRow): string {
 }
 
 export function NodeState({ node }: { node: NodeRow }) {
-  if (node.isAway) return <Mark state="look">Away</Mark>;
+  if (node.absence) return <Mark state={node.absence[0]}>{node.absence[1]}</Mark>;
   if (0 < node.outOfSync) return <Mark state="look">{formatCount(node.outOfSync)} out of sync</Mark>;
   if (node.pod?.isRestartRequested) return <Mark state="working">Restart due</Mark>;
   return <Mark state="well">{node.isBroker ? "Serving" : "Caught up"}</Mark>;

@@ -46,7 +46,7 @@ export default function Today() {
         {(today) => (
           <>
             <Opening today={today} />
-            {today.topics === 0 && today.groups === 0 ? (
+            {today.topics === 0 && today.groups === 0 && !today.groupsProblem ? (
               <FirstSteps />
             ) : (
               <>
@@ -76,25 +76,30 @@ function Opening({ today: { sentence, advice, freshness } }: { today: Answer }) 
   );
 }
 
-/** Returns the link to the screen that shows more about a finding. */
+/** The kinds of findings that each screen shows more about. */
+const SCREENS = {
+  topics: ["no-leader", "below-min-isr", "replicas-missing"],
+  brokers: ["quorum-at-risk", "node-away", "directory-offline", "disk-full", "operator-waits", "skew"],
+  groups: ["deleted-unread", "partition-stuck", "too-slow"],
+  connectors: ["connector-down"],
+};
+
 function onward({ kind }: Finding) {
-  if (kind === "no-leader" || kind === "below-min-isr" || kind === "replicas-missing") {
-    return <Link to={to("topics")}>Show the topics</Link>;
-  }
-  const isAboutNodes = ["quorum-at-risk", "node-away", "directory-offline", "disk-full", "operator-waits", "skew"];
-  return isAboutNodes.includes(kind) && <Link to={to("brokers")}>Show the brokers</Link>;
+  const [screen] = Object.entries(SCREENS).find(([, kinds]) => kinds.includes(kind)) ?? [];
+  return screen && <Link to={to(screen)}>Show the {screen}</Link>;
 }
 
-function Totals({ today: { topics, groups, storage } }: { today: Answer }) {
+function Totals({ today: { topics, groups, groupsProblem, storage } }: { today: Answer }) {
   // On a phone they would push the groups out of sight.
   if (useIsPhone()) return null;
+  const unknown = <None label="not known" />;
   return (
     <Figures
       facts={[
         ["Topics", formatCount(topics)],
-        ["Groups", formatCount(groups)],
-        storage && ["Written", formatByteRate(storage.bytesPerSecond)],
-        storage && ["Stored, with replicas", formatBytes(storage.bytes)],
+        ["Groups", groupsProblem ? unknown : formatCount(groups)],
+        storage && ["Written", storage.bytesPerSecond === null ? unknown : formatByteRate(storage.bytesPerSecond)],
+        storage && ["Stored, with replicas", storage.bytes === null ? unknown : formatBytes(storage.bytes)],
         storage?.fullest != null && ["Fullest volume", formatPercent(storage.fullest)],
       ]}
     />
@@ -125,7 +130,7 @@ const columns: Column<GroupBehind>[] = [
     align: "end",
     width: 130,
     cell: ({ messages }) => (
-      <Changing value={messages}>
+      <Changing value={messages ?? ""}>
         <Count value={messages} />
       </Changing>
     ),
