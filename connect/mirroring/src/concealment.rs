@@ -74,6 +74,10 @@ impl Concealment {
     /// Adds one setting. `placeholder` is the text to show for it, if a provider has supplied its value.
     fn add(&mut self, key: &str, value: &str, placeholder: Option<&str>) {
         let key = key.to_ascii_lowercase();
+        if key == "username" && placeholder.is_some() {
+            // Only a failed login quotes the name. Elsewhere it may be an ordinary word, such as "mirror".
+            self.hide(&format!("as {value} by"), &format!("as {HIDDEN} by"));
+        }
         if CREDENTIALS.iter().any(|end| key.ends_with(end)) {
             return;
         }

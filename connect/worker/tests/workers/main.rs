@@ -6,4 +6,5 @@
 mod group;
 mod rest;
 mod rig;
+mod secrets;
 mod startup;
