@@ -13,7 +13,7 @@ test("on a phone, a failed connector is seen and restarted", async ({ cluster, s
   journey.limitClicks(2);
   await journey.open("connectors", server);
   await expect(journey.sentence).toHaveText("The mirror from east to shop has failed.");
-  await expect(page.getByRole("list", { name: "Failures" })).toContainText("topics: cannot resolve");
+  await expect(page.getByRole("list", { name: "Failures" })).toContainText(/topics: cannot resolve \$\{dir:/);
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
   worker.restoreSecret();
   await journey.step("restart", async () => {
@@ -37,6 +37,7 @@ test("on a phone, a failed connector is seen and restarted", async ({ cluster, s
   });
   await journey.step("pause", async () => {
     await journey.press(page.getByRole("button", { name: "Pause" }));
+    await expect(journey.dialog).toContainText("If an operator manages them, it undoes this change.");
     await journey.press(journey.dialog.getByRole("button", { name: "Pause connector" }));
     await expect(journey.sentence).toHaveText("The mirror from east to shop is paused.");
   });
