@@ -29,28 +29,26 @@ const FETCH_VERSION: i16 = 9;
 /// The milliseconds after which assignments are read again. A short rebalance may fall between two rounds.
 const ASSIGNMENTS_MS: i64 = 30_000;
 
-/// The things that coordinators are asked, in order. Assignments show the topics in which a group has no commit yet.
-#[derive(Clone, Copy)]
-enum Question {
-    ClassicAssignments,
-    Assignments,
-    Commits,
-    Shares,
-}
+/// The ids of the groups in one request.
+type Ids = std::vec::IntoIter<Cow<'static, str>>;
 
 /// Reads the groups. Those whose coordinator fails stay as they were in `before`.
 pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Image) {
     let mut failures = list(brokers, before, image).await;
-    for question in [Question::ClassicAssignments, Question::Assignments, Question::Commits, Question::Shares] {
-        let mut waiting: BTreeMap<NodeId, Vec<Arc<str>>> = BTreeMap::new();
-        for group in image.groups.iter().filter(|group| question.concerns(group)) {
-            waiting.entry(group.coordinator).or_default().push(Arc::clone(&group.id));
-        }
-        while !waiting.is_empty() {
-            failures.extend(question.ask(brokers, &mut waiting, image).await);
-            waiting.retain(|_, ids| !ids.is_empty());
-        }
-    }
+    // Only its assignment shows a topic in which a group has no commit yet.
+    let is_due =
+        |group: &Group, kind: &str| group.assigned.is_none() && &*group.state == "Stable" && *group.kind == *kind;
+    let is_classic = |group: &Group| is_due(group, "classic") && &*group.protocol == "consumer";
+    let request = |ids: Ids| DescribeGroupsRequest { groups: ids.collect(), ..Default::default() };
+    failures.extend(ask(brokers, image, is_classic, (request, i16::MAX), read_classic).await);
+    let request = |ids: Ids| ConsumerGroupDescribeRequest { group_ids: ids.collect(), ..Default::default() };
+    failures.extend(ask(brokers, image, |group| is_due(group, "consumer"), (request, i16::MAX), read_members).await);
+    let one = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
+    let request = |ids: Ids| OffsetFetchRequest { groups: ids.map(one).collect(), ..Default::default() };
+    failures.extend(ask(brokers, image, |group| &*group.kind != "share", (request, FETCH_VERSION), read_commits).await);
+    let one = |group_id| DescribeShareGroupOffsetsRequestGroup { group_id, topics: None };
+    let request = |ids: Ids| DescribeShareGroupOffsetsRequest { groups: ids.map(one).collect() };
+    failures.extend(ask(brokers, image, |group| &*group.kind == "share", (request, i16::MAX), read_shares).await);
     if let Some((broker, error)) = failures.first_key_value() {
         image.groups_gap = Some(Problem::of_client(format_args!("read the groups of broker {broker}"), error));
     }
@@ -110,99 +108,76 @@ async fn list(brokers: &mut Brokers, before: &Image, image: &mut Image) -> Failu
     failures
 }
 
-impl Question {
-    fn concerns(self, group: &Group) -> bool {
-        let is_due = group.assigned.is_none() && &*group.state == "Stable";
-        match self {
-            Question::ClassicAssignments => is_due && &*group.kind == "classic" && &*group.protocol == "consumer",
-            Question::Assignments => is_due && &*group.kind == "consumer",
-            Question::Commits => &*group.kind != "share",
-            Question::Shares => &*group.kind == "share",
-        }
+/// Asks the coordinators about some of their groups.
+async fn ask<'a, Request: Message<'a>>(
+    brokers: &mut Brokers,
+    image: &mut Image,
+    is_meant: impl Fn(&Group) -> bool,
+    (request, version_max): (impl Fn(Ids) -> Request, i16),
+    read: fn(&Answer<'_>, &mut Image) -> Result<(), ClientError>,
+) -> Failures {
+    let (mut waiting, mut failures) = (BTreeMap::<NodeId, Vec<Cow<'static, str>>>::new(), Failures::new());
+    for group in image.groups.iter().filter(|group| is_meant(group)) {
+        waiting.entry(group.coordinator).or_default().push(group.id.to_string().into());
     }
-
-    /// Takes some of each coordinator's waiting groups, and asks about them.
-    async fn ask(
-        self,
-        brokers: &mut Brokers,
-        waiting: &mut BTreeMap<NodeId, Vec<Arc<str>>>,
-        image: &mut Image,
-    ) -> Failures {
-        let some = waiting.iter_mut().map(|(coordinator, ids)| {
-            let ids = ids.drain(ids.len().saturating_sub(GROUPS_AT_ONCE)..);
-            (*coordinator, ids.map(|id| Cow::from(id.to_string())))
+    while !waiting.is_empty() {
+        let mut requests = BTreeMap::new();
+        waiting.retain(|at, ids| {
+            requests.insert(*at, request(ids.split_off(ids.len().saturating_sub(GROUPS_AT_ONCE)).into_iter()));
+            !ids.is_empty()
         });
-        let read = |_, answer: &Answer<'_>| self.read(answer, image);
-        match self {
-            Question::ClassicAssignments => {
-                let all =
-                    some.map(|(at, ids)| (at, DescribeGroupsRequest { groups: ids.collect(), ..Default::default() }));
-                brokers.ask_each(i16::MAX, all.collect(), read).await
-            }
-            Question::Assignments => {
-                let request = |group_ids| ConsumerGroupDescribeRequest { group_ids, ..Default::default() };
-                brokers.ask_each(i16::MAX, some.map(|(at, ids)| (at, request(ids.collect()))).collect(), read).await
-            }
-            Question::Commits => {
-                let group = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
-                let all = some.map(|(at, ids)| {
-                    (at, OffsetFetchRequest { groups: ids.map(group).collect(), ..Default::default() })
-                });
-                brokers.ask_each(FETCH_VERSION, all.collect(), read).await
-            }
-            Question::Shares => {
-                let group = |group_id| DescribeShareGroupOffsetsRequestGroup { group_id, topics: None };
-                let all =
-                    some.map(|(at, ids)| (at, DescribeShareGroupOffsetsRequest { groups: ids.map(group).collect() }));
-                brokers.ask_each(i16::MAX, all.collect(), read).await
-            }
-        }
+        failures.extend(brokers.ask_each(version_max, requests, |_, answer| read(answer, image)).await);
     }
+    failures
+}
 
-    /// Stores an answer. Returns the first error, except that of a group that was deleted after it was listed.
-    fn read(self, answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
-        let mut results = Vec::new();
-        match self {
-            Question::ClassicAssignments => {
-                for group in &answer.read::<DescribeGroupsResponse<'_>>()?.groups {
-                    let topics = group.members.iter().flat_map(|one| assigned_topics(&one.member_assignment));
-                    assign(image, &group.group_id, &topics.collect());
-                }
-            }
-            Question::Assignments => {
-                for group in &answer.read::<ConsumerGroupDescribeResponse<'_>>()?.groups {
-                    let mut topics = BTreeSet::new();
-                    for member in &group.members {
-                        topics.extend(member.assignment.topic_partitions.iter().map(|one| one.topic_name.to_string()));
-                    }
-                    assign(image, &group.group_id, &topics);
-                }
-            }
-            Question::Commits => {
-                for group in &answer.read::<OffsetFetchResponse<'_>>()?.groups {
-                    let readings = Vec::from_iter(group.topics.iter().filter_map(|topic| {
-                        let commits = topic.partitions.iter().filter(|one| one.error_code == 0);
-                        reading(image, &topic.name, commits.map(|one| (one.partition_index, one.committed_offset)))
-                    }));
-                    results.push(
-                        check("OffsetFetch", group.error_code, None).map(|()| store(image, &group.group_id, readings)),
-                    );
-                }
-            }
-            Question::Shares => {
-                for group in &answer.read::<DescribeShareGroupOffsetsResponse<'_>>()?.groups {
-                    let readings = Vec::from_iter(group.topics.iter().filter_map(|topic| {
-                        let starts = topic.partitions.iter().filter(|one| one.error_code == 0);
-                        reading(image, &topic.topic_name, starts.map(|one| (one.partition_index, one.start_offset)))
-                    }));
-                    let checked = check("DescribeShareGroupOffsets", group.error_code, group.error_message.as_deref());
-                    results.push(checked.map(|()| store(image, &group.group_id, readings)));
-                }
-            }
-        }
-        let mut errors = results.into_iter().filter_map(Result::err);
-        errors.find(|error| error.code() != Some(ErrorCode::GroupIdNotFound)).map_or(Ok(()), Err)
+fn read_classic(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
+    for group in &answer.read::<DescribeGroupsResponse<'_>>()?.groups {
+        let topics = group.members.iter().flat_map(|one| assigned_topics(&one.member_assignment));
+        assign(image, &group.group_id, &topics.collect());
     }
+    Ok(())
+}
+
+fn read_members(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
+    for group in &answer.read::<ConsumerGroupDescribeResponse<'_>>()?.groups {
+        let mut topics = BTreeSet::new();
+        for member in &group.members {
+            topics.extend(member.assignment.topic_partitions.iter().map(|one| one.topic_name.to_string()));
+        }
+        assign(image, &group.group_id, &topics);
+    }
+    Ok(())
+}
+
+fn read_commits(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
+    first_failure(answer.read::<OffsetFetchResponse<'_>>()?.groups.iter().map(|group| {
+        check("OffsetFetch", group.error_code, None)?;
+        let readings = Vec::from_iter(group.topics.iter().filter_map(|topic| {
+            let commits = topic.partitions.iter().filter(|one| one.error_code == 0);
+            reading(image, &topic.name, commits.map(|one| (one.partition_index, one.committed_offset)))
+        }));
+        store(image, &group.group_id, readings);
+        Ok(())
+    }))
+}
+
+fn read_shares(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
+    first_failure(answer.read::<DescribeShareGroupOffsetsResponse<'_>>()?.groups.iter().map(|group| {
+        check("DescribeShareGroupOffsets", group.error_code, group.error_message.as_deref())?;
+        let readings = Vec::from_iter(group.topics.iter().filter_map(|topic| {
+            let starts = topic.partitions.iter().filter(|one| one.error_code == 0);
+            reading(image, &topic.topic_name, starts.map(|one| (one.partition_index, one.start_offset)))
+        }));
+        store(image, &group.group_id, readings);
+        Ok(())
+    }))
+}
+
+/// Consumes all results, and returns the first error, except that of a group that was deleted after it was listed.
+fn first_failure(results: impl Iterator<Item = Result<(), ClientError>>) -> Result<(), ClientError> {
+    let errors = results.filter_map(Result::err).filter(|error| error.code() != Some(ErrorCode::GroupIdNotFound));
+    errors.reduce(|first, _| first).map_or(Ok(()), Err)
 }
 
 /// Decodes the assignment of a classic member. It begins with its version, and later versions only append fields.

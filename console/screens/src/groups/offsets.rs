@@ -78,8 +78,8 @@ impl<'a> Present<'a> {
     /// Notes the partitions that the action is about. Their offsets and their topics must not change before it is applied.
     pub(super) async fn pin(&mut self, preview: Preview, names: &BTreeSet<PartitionName>) -> Result<Preview, Problem> {
         self.topic_ids = topic_ids(&mut self.admin, names.iter()).await.tried("read the group's topics")?;
-        Ok(preview
-            .stands_on((&self.topic_ids, Vec::from_iter(names.iter().map(|name| (name, self.commits.get(name)))))))
+        let commits = Vec::from_iter(names.iter().map(|name| (name, self.commits.get(name))));
+        Ok(preview.stands_on((&self.topic_ids, commits)))
     }
 
     pub(super) fn is_share(&self) -> bool {
