@@ -141,6 +141,6 @@ mod tests {
         let elsewhere = Pool::new("tails", 2, 1, &memory).take("carol", Duration::ZERO).await;
         assert_eq!(elsewhere.err().unwrap().answer, "The console has no memory for more tails.");
         drop(first);
-        take("carol").await.unwrap();
+        assert!(take("carol").await.is_ok());
     }
 }

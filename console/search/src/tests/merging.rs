@@ -88,7 +88,7 @@ fn the_partition_of_the_key_comes_first_and_a_failed_one_stays_unread() {
     );
     merge.on_failed(1);
     while let Some(window) = merge.next_window() {
-        let mut scan = Scan::new(window);
+        let mut scan = Scan::new(window, |_| 0);
         scan.skip_to(Offset(9));
         merge.on_scanned(scan);
     }
