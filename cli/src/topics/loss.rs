@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
-use ottla_advice::topics::change::{Consequence, Loss, Retention, needs_consent, of_loss, of_retention};
+use ottla_advice::topics::change::{
+    Consequence, Loss, Retention, needs_consent, of_loss, of_retention, unknown_readers,
+};
 use ottla_client::admin::configs::{Origin, ResourceType};
 use ottla_client::admin::retention::{Before, Cuts, KEYS, still_describe, values_of};
 use ottla_client::consumer::Offsets;
@@ -180,8 +182,7 @@ impl Readers {
 
     fn preview(&self, topic: Topic, cuts: Cuts, mut consequences: Vec<Consequence>) -> Preview {
         if self.0.is_none() && needs_consent(&consequences) {
-            let text = "The groups could not be read, so one may still need these messages.";
-            consequences.push((ottla_advice::Severity::Unknown, text.to_owned()));
+            consequences.push(unknown_readers());
         }
         consequences.sort_by_key(|(severity, _)| *severity);
         Preview { topic: topic.name, id: topic.id, cuts, consequences }

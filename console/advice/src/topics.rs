@@ -39,6 +39,8 @@ pub struct Totals<'a> {
     pub troubled: Vec<(Kind, &'a str)>,
     /// The brokers that are fenced.
     pub away: Vec<NodeId>,
+    /// True if the state of the replicas may be outdated, because the cluster or a broker does not answer.
+    pub is_stale: bool,
 }
 
 /// The use that is made of one topic.
@@ -58,6 +60,8 @@ pub struct Usage {
     pub newest: Option<Timestamp>,
     /// The groups that read it.
     pub readers: Vec<Reader>,
+    /// True if some groups could not be read, so that it may have more readers.
+    pub lacks_groups: bool,
 }
 
 /// A group that has committed offsets for a topic.
@@ -67,8 +71,8 @@ pub struct Reader {
     pub group: String,
     /// True if it has members now.
     pub is_active: bool,
-    /// True if a message of the topic has waited long for it.
-    pub is_behind: bool,
+    /// True if a message of the topic has waited long for it; `None` if that is not known.
+    pub is_behind: Option<bool>,
 }
 
 /// Returns the opening of the list of topics.
@@ -84,6 +88,10 @@ pub fn summarize_topics(totals: &Totals<'_>) -> Headline {
         }
         None => format!("{topics} {} {partitions}.", agreeing(totals.topics, ["has", "have"])),
     };
+    if totals.is_stale && totals.troubled.is_empty() {
+        let detail = "The replicas could not be checked, because a broker does not answer.".to_owned();
+        return Headline { summary: holding, detail, severity: Some(Severity::Unknown) };
+    }
     let Some(worst) = totals.troubled.iter().map(|(kind, _)| *kind).min() else {
         let rate = words::number(totals.messages_per_second);
         let traffic = match totals.busiest.filter(|_| rate != "0") {
@@ -124,7 +132,7 @@ pub fn inspect_topic(facts: &ClusterFacts, usage: &Usage, now: Timestamp) -> (He
         finding.what = finding.what.replace(&place, "").replacen("1 topic ", "This topic ", 1);
     }
     let kept = topic.and_then(|(_, topic)| topic.settings).map(describe_retention);
-    let detail = [Some(describe_readers(&usage.readers)), kept].into_iter().flatten().collect::<Vec<_>>().join(" ");
+    let detail = [Some(describe_readers(usage)), kept].into_iter().flatten().collect::<Vec<_>>().join(" ");
     let worst = report.findings.first().filter(|worst| worst.severity < Severity::Note);
     let summary = worst.map_or_else(|| describe_traffic(usage, now), |worst| worst.what.clone());
     let severity = worst.map(|worst| worst.severity);
@@ -142,15 +150,18 @@ fn describe_traffic(usage: &Usage, now: Timestamp) -> String {
         (_, Some(newest)) if newest <= now => {
             format!("The last message arrived {} ago.", duration(words::seconds_between(newest, now).max(1.0)))
         }
-        _ => "All replicas are in sync.".to_owned(),
+        _ => "The time of its last message is not known.".to_owned(),
     }
 }
 
-fn describe_readers(readers: &[Reader]) -> String {
-    let behind: Vec<&str> = readers.iter().filter(|one| one.is_behind).map(|one| one.group.as_str()).collect();
+fn describe_readers(Usage { readers, lacks_groups, .. }: &Usage) -> String {
+    let with = |state| Vec::from_iter(readers.iter().filter(|one| one.is_behind == state).map(|one| &one.group));
+    let (behind, unknown) = (with(Some(true)), with(None));
     let reading = subject(readers.len(), "group", ["reads", "read"]);
     match (readers.len(), behind.len()) {
-        (0, _) => "No group reads it.".to_owned(),
+        (_, 0) if *lacks_groups => "Its readers could not be checked.".to_owned(),
+        (0, _) => "No group that you may see reads it.".to_owned(),
+        (_, 0) if !unknown.is_empty() => format!("{reading} it; the lag of {} is not known.", list(&unknown)),
         (all, 0) => format!("{reading} it and {} up.", agreeing(all, ["keeps", "keep"])),
         (_, some) => format!("{reading} it; {} {} behind.", list(&behind), agreeing(some, ["is", "are"])),
     }

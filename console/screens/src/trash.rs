@@ -36,7 +36,8 @@ struct DeletedRow {
     id: String,
     name: String,
     partitions: usize,
-    bytes: Exact,
+    /// `null` if no broker has reported a copy of some partition.
+    bytes: Option<Exact>,
     deleted_at: Time,
     expires_at: Time,
 }
@@ -71,7 +72,7 @@ async fn deleted_topics(call: &Call) -> Result<Reply, Problem> {
         id: topic.id.to_string(),
         name: topic.name.clone(),
         partitions: topic.partitions,
-        bytes: topic.bytes().into(),
+        bytes: (topic.partitions <= topic.copies.len()).then(|| topic.bytes().into()),
         deleted_at: Time(topic.deleted_at),
         expires_at: Time(topic.expires_at),
     });

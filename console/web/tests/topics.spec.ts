@@ -140,13 +140,15 @@ test("a shorter retention says what it deletes, and is put back", async ({ clust
 
 test("a topic is created, grown and trimmed", async ({ cluster, journey, page }) => {
   journey.keyboardOnly();
+  // A duration is refused until its unit is typed.
+  journey.allow(/status of 400/);
   await journey.open("topics?act=create");
   await journey.step("the brokers check the form while it is filled", async () => {
     await journey.type(page.getByLabel("Name"), "fresh");
     await journey.type(page.getByLabel("Replication factor"), "9");
     await expect(journey.dialog.getByRole("status")).toContainText(/replication factor/i);
     await journey.type(page.getByLabel("Replication factor"), "1");
-    await page.getByLabel("Retention").fill("0.5 days");
+    await journey.type(page.getByLabel("Retention"), "0.5 days");
     await expect(journey.dialog).toContainText("create fresh --replication-factor 1 --config retention.ms=43200000");
     await journey.press(page.getByRole("button", { name: "Create topic" }));
     await expect(journey.sentence).toHaveText("This topic is empty.");
@@ -240,8 +242,7 @@ test("hostile names and values stay text", async ({ cluster, journey, page }) =>
     await expect(page.getByRole("link", { name: markup })).toHaveAttribute("href", /\/groups\/[^/?#]+$/);
   });
   await journey.step("a value that the broker repeats", async () => {
-    await journey.press(page.getByRole("button", { name: "Change a setting" }));
-    await journey.dialog.getByRole("combobox").selectOption("min.insync.replicas");
+    await journey.open("topics/hostile-topic?act=settings&key=min.insync.replicas");
     await journey.type(page.getByLabel("New value"), markup);
     await expect(journey.dialog.getByRole("status")).toContainText(markup);
     await expect(journey.dialog).toContainText(`'min.insync.replicas=${markup}'`);

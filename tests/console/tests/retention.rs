@@ -20,6 +20,19 @@ const SETTINGS: &str = "topics/settings";
 /// The brokers' own retention in hours, which applies to a topic that removes its setting.
 const DEFAULT_HOURS: i64 = 30;
 
+/// The new value of each key; `None` removes it.
+type Values = BTreeMap<&'static str, Option<String>>;
+
+/// A generated topic whose retention was shortened.
+struct Case {
+    topic: String,
+    partitions: i32,
+    /// The number of its records that are older than the new limit.
+    expired: i64,
+    /// The consequences that the console has shown, and those that the command line has.
+    said: [Value; 2],
+}
+
 /// A broker that checks retention all the time, with its clients.
 struct World {
     console: Console,
@@ -30,7 +43,7 @@ struct World {
 }
 
 impl World {
-    async fn start() -> Result<World> {
+    async fn start(further: &[&str]) -> Result<World> {
         let folder = tempfile::tempdir()?;
         let hours = format!("log.retention.hours={DEFAULT_HOURS}");
         let properties = [
@@ -39,7 +52,8 @@ impl World {
             "log.cleaner.backoff.ms=86400000",
             &hours,
         ];
-        let broker = OttlaBroker::start_configured(folder.path(), &properties.map(str::to_owned))?;
+        let properties = Vec::from_iter(properties.iter().chain(further).map(|line| (*line).to_owned()));
+        let broker = OttlaBroker::start_configured(folder.path(), &properties)?;
         let bootstrap = [broker.bootstrap.clone()];
         Ok(World {
             console: Console::start(&broker.bootstrap, &[])?,
@@ -130,78 +144,114 @@ fn figure(consequences: &Value, beginning: &str) -> i64 {
     sentence.split(' ').find_map(|word| word.replace('\u{202f}', "").parse().ok()).unwrap_or(0)
 }
 
-/// Returns the settings that a topic begins with, and a change that shortens its retention.
-fn generate_change(
-    rng: &mut Rng,
-    seed: u64,
-    hours: i64,
-) -> (Vec<(&'static str, &'static str)>, BTreeMap<&'static str, Option<String>>) {
+/// Returns the settings that a topic begins with, and one of five kinds of change that shorten its retention.
+fn generate_change(rng: &mut Rng, kind: u64, hours: i64) -> (Vec<(&'static str, &'static str)>, Values) {
     let time = ("retention.ms", Some(format!("{hours}h")));
     let size = ("retention.bytes", Some(format!("{}B", rng.u32(1..9000))));
-    match seed % 5 {
-        0 => (Vec::new(), [time].into()),
-        1 => (Vec::new(), [size].into()),
-        2 => (Vec::new(), [time, size].into()),
-        3 => (Vec::new(), [("retention.ms", None)].into()),
-        _ => (
+    match kind {
+        0 => (Vec::new(), [("retention.ms", None)].into()),
+        1 => (
             vec![("cleanup.policy", "compact"), ("retention.ms", "108000000"), ("min.compaction.lag.ms", "8640000000")],
             [("cleanup.policy", Some("delete".to_owned()))].into(),
         ),
+        2 => (Vec::new(), [time].into()),
+        3 => (Vec::new(), [size].into()),
+        _ => (Vec::new(), [time, size].into()),
     }
+}
+
+/// Generates a topic and a change of its retention, and previews and applies the change.
+async fn play(world: &mut World, seed: u64) -> Result<Case> {
+    let (mut rng, topic) = (Rng::with_seed(seed), format!("seed-{seed}"));
+    let (partitions, hours) = (rng.i32(1..=3), if seed % 5 < 2 { DEFAULT_HOURS } else { rng.i64(1..70) });
+    let (mut config, values) = generate_change(&mut rng, seed % 5, hours);
+    config.push(("internal.segment.bytes", ["1500", "4000", "1000000"][rng.usize(..3)]));
+    world.create(&topic, partitions, &config).await?;
+    let mut expired = 0;
+    for partition in 0..partitions {
+        let mut age = rng.i64(20..80);
+        for _ in 0..rng.usize(0..14) {
+            age = (age - rng.i64(0..9)).max(0);
+            let count = rng.usize(1..6);
+            // Some producers' clocks are wrong.
+            let record = |_| (if rng.u8(..25) == 0 { rng.i64(0..80) } else { age }, rng.usize(1..200));
+            let batch = Vec::from_iter((0..count).map(record));
+            expired += batch.iter().filter(|(age, _)| hours <= *age).count() as i64;
+            world.write(&topic, partition, &batch).await?;
+        }
+    }
+    let input = json!({"topic": topic, "values": values});
+    let seen = world.console.preview(SETTINGS, &input)?;
+    let options = String::from_iter(values.iter().map(|(key, value)| match value {
+        Some(value) => format!(" --add-config {key}={value}"),
+        None => format!(" --delete-config {key}"),
+    }));
+    let printed: Value = world.run(&format!("configs alter --topic {topic} --dry-run -o json{options}"))?.parse()?;
+    ensure!(world.deleted(&topic, partitions).await? == 0, "seed {seed}: a preview has deleted records");
+    world.console.apply(SETTINGS, &input, &seen)?;
+    Ok(Case { topic, partitions, expired, said: [&seen["preview"], &printed].map(|one| one["consequences"].clone()) })
 }
 
 #[tokio::test]
 async fn a_shorter_retention_deletes_what_its_preview_said() -> Result<()> {
-    let mut world = World::start().await?;
+    let mut world = World::start(&[]).await?;
     let (mut with_loss, mut with_rest) = (0, 0);
-    for seed in seeds(20) {
-        let (mut rng, topic) = (Rng::with_seed(seed), format!("seed-{seed}"));
-        let (partitions, hours) = (rng.i32(1..=3), if seed % 5 < 3 { rng.i64(1..70) } else { DEFAULT_HOURS });
-        let (mut config, values) = generate_change(&mut rng, seed, hours);
-        config.push(("internal.segment.bytes", ["1500", "4000", "1000000"][rng.usize(..3)]));
-        world.create(&topic, partitions, &config).await?;
-        let mut expired = 0;
-        for partition in 0..partitions {
-            let mut age = rng.i64(20..80);
-            for _ in 0..rng.usize(0..14) {
-                age = (age - rng.i64(0..9)).max(0);
-                // Some producers' clocks are wrong.
-                let mut record = |_| (if rng.u8(..25) == 0 { rng.i64(0..80) } else { age }, rng.usize(1..200));
-                let count = 1 + age as usize % 5;
-                let batch = Vec::from_iter((0..count).map(&mut record));
-                expired += batch.iter().filter(|(age, _)| hours <= *age).count() as i64;
-                world.write(&topic, partition, &batch).await?;
-            }
+    for kind in 0..5 {
+        let mut cases = Vec::new();
+        for round in seeds(3) {
+            cases.push(play(&mut world, 5 * round + kind).await?);
         }
-        let input = json!({"topic": topic, "values": values});
-        let seen = world.console.preview(SETTINGS, &input)?;
-        let said = &seen["preview"]["consequences"];
-        let options = values.iter().map(|(key, value)| match value {
-            Some(value) => format!(" --add-config {key}={value}"),
-            None => format!(" --delete-config {key}"),
-        });
-        let printed =
-            world.run(&format!("configs alter --topic {topic} --dry-run -o json{}", String::from_iter(options)))?;
-        ensure!(world.deleted(&topic, partitions).await? == 0, "seed {seed}: a preview has deleted records");
-        world.console.apply(SETTINGS, &input, &seen)?;
-        world.await_check(&format!("marker-{seed}")).await?;
-        let (gone, later) = (world.deleted(&topic, partitions).await?, figure(said, "Later"));
-        assert_eq!(figure(said, "Deletes"), gone, "seed {seed}: {input} {said}");
-        assert!(later == 0 || gone + later <= expired, "seed {seed}: only {expired} are beyond the limit: {said}");
-        assert_eq!(
-            sentences(&serde_json::from_str::<Value>(&printed)?["consequences"]),
-            sentences(said),
-            "seed {seed}"
-        );
-        (with_loss, with_rest) = (with_loss + gone.signum(), with_rest + later.signum());
+        world.await_check(&format!("marker-{kind}")).await?;
+        for Case { topic, partitions, expired, said: [said, _] } in &cases {
+            let (gone, later) = (world.deleted(topic, *partitions).await?, figure(said, "Later"));
+            assert_eq!(figure(said, "Deletes"), gone, "{topic}: {said}");
+            assert!(later == 0 || gone + later <= *expired, "{topic}: only {expired} are beyond the limit: {said}");
+            (with_loss, with_rest) = (with_loss + gone.signum(), with_rest + later.signum());
+        }
+        for Case { topic, said: [said, printed], .. } in &cases {
+            assert_eq!(sentences(printed), sentences(said), "{topic}");
+        }
     }
     assert!(5 <= with_loss && 3 <= with_rest, "too few seeds lose records now ({with_loss}) or later ({with_rest})");
     Ok(())
 }
 
 #[tokio::test]
+async fn the_loss_in_tiered_storage_is_given_as_a_bound() -> Result<()> {
+    let store = tempfile::tempdir()?;
+    let root = format!("rsm.config.storage.root={}", store.path().display());
+    let tiering = [
+        "remote.log.storage.system.enable=true",
+        "rsm.config.storage.backend.class=FileSystemStorage",
+        "remote.log.manager.task.interval.ms=100",
+        &root,
+    ];
+    let mut world = World::start(&tiering).await?;
+    let config =
+        [("remote.storage.enable", "true"), ("internal.segment.bytes", "1500"), ("local.retention.bytes", "1")];
+    world.create("tiered", 1, &config).await?;
+    for age in [9, 9, 8, 8, 8, 0, 0, 0] {
+        world.write("tiered", 0, &[(age, 500)]).await?;
+    }
+    let input = json!({"topic": "tiered", "values": {"retention.ms": "2 h"}});
+    let deadline = Instant::now() + Duration::from_secs(120);
+    let seen = loop {
+        let seen = world.console.preview(SETTINGS, &input)?;
+        if seen.to_string().contains("did not tell which segments go") {
+            break seen;
+        }
+        ensure!(Instant::now() < deadline, "no record is offloaded: {seen}");
+    };
+    assert!(seen.to_string().contains("Deletes at most 5 messages"), "{seen}");
+    world.console.apply(SETTINGS, &input, &seen)?;
+    world.await_check("marker").await?;
+    assert!(world.deleted("tiered", 1).await? <= 5);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_larger_loss_or_another_topic_needs_a_new_preview() -> Result<()> {
-    let mut world = World::start().await?;
+    let mut world = World::start(&[]).await?;
     world.create("orders", 1, &[("internal.segment.bytes", "1500")]).await?;
     for _ in 0..5 {
         world.write("orders", 0, &[(0, 1000)]).await?;
@@ -234,7 +284,7 @@ async fn a_larger_loss_or_another_topic_needs_a_new_preview() -> Result<()> {
 
 #[tokio::test]
 async fn a_busy_topic_can_be_changed_and_loses_no_more_than_was_announced() -> Result<()> {
-    let mut world = World::start().await?;
+    let mut world = World::start(&[]).await?;
     world.create("busy", 1, &[("internal.segment.bytes", "1500")]).await?;
     let write = async |world: &mut World, count| {
         for _ in 0..count {
@@ -257,7 +307,7 @@ async fn a_busy_topic_can_be_changed_and_loses_no_more_than_was_announced() -> R
 
 #[tokio::test]
 async fn the_command_line_asks_only_on_a_terminal() -> Result<()> {
-    let mut world = World::start().await?;
+    let mut world = World::start(&[]).await?;
     world.create("orders", 1, &[]).await?;
     world.write("orders", 0, &[(9, 1); 6]).await?;
     let delete = "topics delete-records orders --partition 0 --before";

@@ -148,7 +148,9 @@ pub fn of_users(usage: &Usage, now: Timestamp) -> Vec<Consequence> {
     if !idle.is_empty() {
         all.push((Severity::Look, sentence(&idle, ["has", "have"], "offsets in it, but no members now")));
     }
-    if usage.readers.is_empty() {
+    if usage.lacks_groups {
+        all.push(unknown_readers());
+    } else if usage.readers.is_empty() {
         let text = "No group that you may see has offsets in it. Consumers without a group leave no trace.";
         all.push((Severity::Note, text.to_owned()));
     }
@@ -157,6 +159,11 @@ pub fn of_users(usage: &Usage, now: Timestamp) -> Vec<Consequence> {
         age => (Severity::Note, format!("Its newest message is {} old.", duration(age))),
     }));
     all
+}
+
+/// Returns the warning that the groups could not be read.
+pub fn unknown_readers() -> Consequence {
+    (Severity::Unknown, "Not all groups could be read, so one may still need these messages.".to_owned())
 }
 
 /// Returns the consequences of adding partitions.

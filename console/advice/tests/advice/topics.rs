@@ -30,7 +30,8 @@ fn used() -> Usage {
         messages_per_second: 0.0,
         oldest: Some(at(-86_400)),
         newest: Some(at(-90)),
-        readers: vec![reader("billing", true, false), reader("audit", false, true)],
+        readers: vec![reader("billing", true, Some(false)), reader("audit", false, Some(true))],
+        lacks_groups: false,
     }
 }
 
@@ -39,6 +40,7 @@ fn the_list_names_only_the_topics_in_the_worst_state() {
     let mut totals = Totals { topics: 3, partitions: 12, bytes: Some(3 << 30), ..Totals::default() };
     (totals.messages_per_second, totals.busiest) = (2048.0, Some("orders"));
     insta::assert_snapshot!(text(&summarize_topics(&totals)), @"well | 3 topics hold 3 GiB in 12 partitions. | All replicas are in sync. Messages arrive at 2048/s, most of all in orders.");
+    assert_eq!(summarize_topics(&Totals { is_stale: true, ..totals.clone() }).severity, Some(Severity::Unknown));
     totals.away = vec![NodeId(2)];
     totals.troubled = vec![(Kind::ReplicasMissing, "audit"), (Kind::BelowMinIsr, "orders")];
     insta::assert_snapshot!(text(&summarize_topics(&totals)), @"■ act now | Topic orders refuses writes with acks=all. | Broker 2 is away. Troubled topics are listed first, and their pages say what to do.");
@@ -58,6 +60,8 @@ fn a_topic_opens_with_its_trouble_or_else_with_its_traffic() {
         inspect_topic(&facts, usage, at(0)).0
     };
     insta::assert_snapshot!(text(&headline(Some(NodeId(1)), &used())), @"well | The last message arrived 1 min 30 s ago. | 2 groups read it; audit is behind. Messages are kept for 7 days.");
+    let unmeasured = Usage { readers: vec![Reader { group: "audit".to_owned(), ..Reader::default() }], ..used() };
+    assert!(headline(Some(NodeId(1)), &unmeasured).detail.contains("the lag of audit is not known"));
     let busy = Usage { messages_per_second: 41.7, ..used() };
     assert_eq!(headline(Some(NodeId(1)), &busy).summary, "42 messages arrive each second.");
     assert_eq!(headline(None, &busy).summary, "1 partition has no leader, and cannot be read or written.");

@@ -97,11 +97,13 @@ pub(super) async fn records(call: &Call) -> Result<Reply, Problem> {
     let (action, view): (Action<DeleteRecordsInput>, _) = (call.json()?, call.view().await?);
     let name = action.input.topic.as_str();
     let topic = view.topic(name)?;
-    let Selection { numbers, before, options } = select(call, topic, &action.input.range, action.moment())?;
+    let moment = action.moment();
+    let Selection { numbers, before, options } = select(call, topic, &action.input.range, moment)?;
     let mut draft = begin(call, format!("Delete messages of {name}"), topic, view.operations(topic)).await?;
     draft.preview.command = Some(topic_command("delete-records", name, options));
     let mut admin = call.visitor.admin().await?;
-    let (mut cuts, basis) = logs::cuts(&action, admin.deletion_cuts(name, &numbers, before), are_within).await;
+    let (mut cuts, basis) =
+        logs::cuts((&action, moment), admin.deletion_cuts(name, &numbers, before), are_within).await;
     draft.preview.basis = Some(basis);
     let loss = logs::loss(&view, topic, &cuts, numbers.len());
     if let Some(Cut { kept, end, .. }) = cuts.values().find(|cut| cut.end < cut.kept) {

@@ -11,9 +11,9 @@ use ottla_advice::topics::{Reader, Usage};
 use ottla_client::admin::partitions::RecordAge;
 use ottla_client::admin::retention::{Cut, Cuts};
 use ottla_client::{Admin, ClientError};
-use ottla_console_cluster::image::Topic;
+use ottla_console_cluster::image::{Direction, Topic};
 use ottla_console_cluster::{Action, Basis, Call, Preview, Problem, Tried, View};
-use ottla_vocabulary::Offset;
+use ottla_vocabulary::{Offset, Timestamp};
 use tokio::time::timeout;
 
 /// The longest wait for a page. Requests to a leader that has just died would be retried for much longer.
@@ -39,7 +39,7 @@ pub(super) async fn stand_on(preview: Preview, admin: &mut Admin, topic: &Topic)
 /// Returns the cuts that a preview shows, and the basis that carries them to the second step. That step keeps the cuts which
 /// the visitor has seen, if `still_hold` accepts them beside the present ones. Otherwise its preview differs, and is refused.
 pub(super) async fn cuts<Input: Sync>(
-    action: &Action<Input>,
+    (action, moment): (&Action<Input>, Timestamp),
     reading: impl Future<Output = Result<Cuts, ClientError>> + Send,
     still_hold: fn(&Cuts, &Cuts) -> bool,
 ) -> (Cuts, Basis) {
@@ -53,7 +53,7 @@ pub(super) async fn cuts<Input: Sync>(
     let numbers = cuts.iter().flat_map(|(number, cut)| {
         (0..).zip(cut.to_numbers()).map(move |(place, value)| ((number.to_string(), place), Offset(value)))
     });
-    let basis = Basis::new(action.moment(), numbers);
+    let basis = Basis::new(moment, numbers);
     (cuts, basis)
 }
 
@@ -77,7 +77,8 @@ pub(super) async fn usage(call: &Call, view: &View, topic: &Topic, wait: Duratio
     let readers = view.readers(topic).map(|(group, reading)| Reader {
         group: group.id.to_string(),
         is_active: group.has_members(),
-        is_behind: reading.lag.is_behind(),
+        is_behind: (![Direction::Unknown, Direction::Uncommitted].contains(&reading.lag.direction))
+            .then(|| reading.lag.is_behind()),
     });
     Usage {
         messages: (logs.len() == numbers.len()).then_some(messages),
@@ -88,6 +89,7 @@ pub(super) async fn usage(call: &Call, view: &View, topic: &Topic, wait: Duratio
         // A producer may write old timestamps, but the console has seen the log grow.
         newest: newest.max(topic.written_at),
         readers: readers.collect(),
+        lacks_groups: view.groups_gap().is_some(),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_advice::topics::change::{Retention, needs_consent, of_retention};
+use ottla_advice::topics::change::{Retention, needs_consent, of_retention, unknown_readers};
 use ottla_client::admin::configs::{Config, Origin, ResourceType};
 use ottla_client::admin::retention::{still_describe, values_of};
 use ottla_client::{Admin, ConfigChange, Effect};
@@ -161,12 +161,15 @@ async fn explain<Input: Sync>(
     let (numbers, mut loss) = (logs::numbers(topic), None);
     if let Some(limits) = shortened(before, after) {
         let reading = admin.retention_cuts(&topic.name, &numbers, limits, now());
-        let (cuts, basis) = logs::cuts(action, reading, still_describe).await;
+        let (cuts, basis) = logs::cuts((action, now()), reading, still_describe).await;
         loss = Some(logs::loss(view, topic, &cuts, numbers.len()));
         draft.preview.basis = Some(basis);
     }
     let consequences = of_retention(before, after, loss.as_ref());
     draft.preview.confirmation = needs_consent(&consequences).then(|| topic.name.to_string());
     draft.explain(consequences);
-    draft.explain(logs::hidden_readers(view, topic).filter(|_| draft.preview.confirmation.is_some()));
+    if draft.preview.confirmation.is_some() {
+        draft
+            .explain(logs::hidden_readers(view, topic).into_iter().chain(view.groups_gap().map(|_| unknown_readers())));
+    }
 }

@@ -52,7 +52,7 @@ severity: Severity | null, };
  */
 export type PartitionRow = { number: number, trouble: Trouble | null, isMoving: boolean, leader: number | null, replicas: Array<number>, inSync: Array<number>, start: Exact | null, end: Exact | null, bytes: Exact | null, };
 
-export type ReaderRow = { group: string, hasMembers: boolean, messages: Exact, secondsBehind: number | null, direction: Direction, };
+export type ReaderRow = { group: string, hasMembers: boolean, messages: Exact | null, secondsBehind: number | null, direction: Direction, };
 
 /**
  * The messages to delete. The values are the texts of the form's fields.
@@ -78,11 +78,11 @@ export type SettingOrigin = "topic" | "broker" | "cluster" | "file" | "default" 
  */
 export type SettingsInput = { topic: string,
 /**
- * The new values; `null` returns a key to the inherited value.
+ * The new values as they were typed; `null` returns a key to the inherited value.
  */
 values: { [key in string]: string | null }, };
 
-export type SlowestReader = { group: string, secondsBehind: number | null, isBehind: boolean, };
+export type SlowestReader = { group: string, secondsBehind: number | null, direction: Direction, };
 
 /**
  * The answer to `topics`. With `internal=true` it includes the topics whose names begin with `_`.
@@ -97,7 +97,7 @@ unfiltered: number,
  */
 internal: number,
 /**
- * The advertised addresses of some brokers.
+ * The addresses for clients.
  */
 bootstrap: string,
 /**

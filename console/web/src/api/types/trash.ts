@@ -2,7 +2,11 @@
 // OTTLA_WRITE_TYPES=1 cargo test -p ottla-console-screens --test types
 import type { Exact, Page, Problem, Refusal, Time } from "./shared";
 
-export type DeletedRow = { id: string, name: string, partitions: number, bytes: Exact, deletedAt: Time, expiresAt: Time, };
+export type DeletedRow = { id: string, name: string, partitions: number,
+/**
+ * `null` if no broker has reported a copy of some partition.
+ */
+bytes: Exact | null, deletedAt: Time, expiresAt: Time, };
 
 /**
  * The input of `trash/purge`.

@@ -32,6 +32,7 @@ import {
   useWindow,
   WindowTable,
 } from "../../parts";
+import { Trend } from "../groups/Trend";
 import { Create } from "./Create";
 import { TroubleMark } from "./TroubleMark";
 import styles from "./topics.module.css";
@@ -149,14 +150,14 @@ export function List() {
 /** Names the reader that is furthest behind, and counts the others. */
 function Readers({ row: { slowest, readers } }: { row: TopicRow }) {
   if (!slowest) return <None />;
-  const { group, isBehind, secondsBehind } = slowest;
+  const { group, direction, secondsBehind } = slowest;
   return (
     <span className={styles.readers}>
       <Name>{group}</Name>
-      {isBehind && (
-        <Mark state="look">
-          {secondsBehind === null ? "Behind" : `${formatDuration(secondsBehind * 1000).split(" ")[0]} behind`}
-        </Mark>
+      {direction === "keeps-up" ? null : secondsBehind === null || direction === "uncommitted" ? (
+        <Trend direction={direction} />
+      ) : (
+        <Mark state="look">{formatDuration(secondsBehind * 1000).split(" ")[0]} behind</Mark>
       )}
       {1 < readers && <Soft>+{formatCount(readers - 1)}</Soft>}
     </span>

@@ -39,6 +39,7 @@ import {
   useParams,
 } from "../../parts";
 import { toGroup } from "../groups/address";
+import { Trend } from "../groups/Trend";
 import { MessageAt } from "../messages/MessageView";
 import { ChangeSetting } from "./ChangeSetting";
 import { DeleteMessages, DeleteTopic } from "./Delete";
@@ -131,8 +132,8 @@ const readerColumns: Column<ReaderRow>[] = [
 
 function Behind({ reader: { direction, secondsBehind, hasMembers } }: { reader: ReaderRow }) {
   if (direction === "keeps-up") return <Soft>{hasMembers ? "keeps up" : "no members"}</Soft>;
-  const time = secondsBehind === null ? "behind" : formatEstimate(secondsBehind);
-  return <Mark state={direction === "catching-up" ? "working" : "look"}>{time}</Mark>;
+  if (secondsBehind === null || direction === "uncommitted") return <Trend direction={direction} />;
+  return <Mark state={direction === "catching-up" ? "working" : "look"}>{formatEstimate(secondsBehind)}</Mark>;
 }
 
 function Overview({ topic }: { topic: TopicPage }) {
@@ -155,9 +156,7 @@ function Overview({ topic }: { topic: TopicPage }) {
               rows={readers}
               rowKey={(row) => row.group}
               rowTo={(row) => toGroup(row.group)}
-              empty={
-                <Empty title="No group reads this topic." text="A group appears here once it commits an offset." />
-              }
+              empty={<Empty title="No reader was found." text="A group appears here once it commits an offset." />}
             />
           </Section>
           {history?.values.some(Boolean) && (

@@ -13,6 +13,7 @@ import {
   formatCount,
   Loaded,
   Name,
+  None,
   Notice,
   Page,
   Row,
@@ -30,7 +31,13 @@ import { Restore, Restores } from "./Restore";
 const facts: Column<DeletedRow>[] = [
   { id: "name", header: "Topic", cell: (row) => <Name>{row.name}</Name> },
   { id: "partitions", header: "Partitions", align: "end", width: 100, cell: (row) => <Count value={row.partitions} /> },
-  { id: "size", header: "Size", align: "end", width: 104, cell: (row) => formatBytes(row.bytes) },
+  {
+    id: "size",
+    header: "Size",
+    align: "end",
+    width: 104,
+    cell: ({ bytes }) => (bytes === null ? <None label="not known" /> : formatBytes(bytes)),
+  },
   { id: "deleted", header: "Deleted", width: 200, cell: (row) => <Time at={row.deletedAt} /> },
   { id: "expires", header: "Kept until", width: 184, cell: (row) => <Time at={row.expiresAt} precision="minute" /> },
 ];
