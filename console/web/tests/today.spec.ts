@@ -68,6 +68,12 @@ test("a group that is behind is listed, and the last figures stay when the clust
     await expect(page.getByText("The last report is from")).toContainText(last);
     await expect(rows).toHaveCount(1);
   });
+  await journey.step("Brokers does not say that it serves", async () => {
+    await page.getByRole("link", { name: "Brokers", exact: true }).click();
+    await expect(page.getByRole("table", { name: "Nodes" })).toContainText("Not known");
+    await expect(journey.sentence).toHaveText("Could not check the brokers.");
+    await page.goBack();
+  });
   await journey.step("it returns", async () => {
     cluster.reviveNodes();
     await expect(journey.sentence).toContainText(CALM);

@@ -6,7 +6,11 @@ import type { Opening } from "./topics";
 /**
  * The answer to `brokers`.
  */
-export type BrokerList = { opening: Opening, findings: Array<Finding>, nodes: Array<NodeRow>, moves: Array<MoveRow>, moreMoves: number, restarts: Array<Restart>, rebalances: Array<RebalanceRow>,
+export type BrokerList = { opening: Opening, findings: Array<Finding>, nodes: Array<NodeRow>,
+/**
+ * The addresses for clients, one listener on each line; `null` if those of the nodes are meant for clients.
+ */
+listeners: string | null, moves: Array<MoveRow>, moreMoves: number, restarts: Array<Restart>, rebalances: Array<RebalanceRow>,
 /**
  * The cost of traffic between zones; `null` with fewer than two racks.
  */
@@ -71,11 +75,19 @@ directory: string | null, bytes: Exact | null, };
 /**
  * A broker, a controller, or both. Its counts cover the topics that the visitor may see.
  */
-export type NodeRow = { id: number, isBroker: boolean, isAway: boolean,
+export type NodeRow = { id: number, isBroker: boolean,
+/**
+ * A word such as "Away"; `null` if it is up.
+ */
+absence: [Severity, string] | null,
 /**
  * `null` if it does not vote, or the quorum is not known.
  */
-vote: Vote | null, address: string | null, rack: string | null, leaders: number, replicas: number, outOfSync: number, volumes: Array<VolumeRow>, pod: PodRow | null, };
+vote: Vote | null,
+/**
+ * `null` if the console uses a listener that is not for clients.
+ */
+address: string | null, rack: string | null, leaders: number, replicas: number, outOfSync: number, volumes: Array<VolumeRow>, pod: PodRow | null, };
 
 export type PodRow = { name: string, pool: string | null, machine: string | null, isReady: boolean, since: Time | null, trouble: string | null, restarts: number, lastExit: [string, Time] | null, isRestartRequested: boolean, };
 
@@ -110,11 +122,15 @@ export type VolumeRow = { path: string, isCordoned: boolean, totalBytes: Exact |
 /**
  * The share that is in use, from 0 to 1.
  */
-used: number | null, replicas: number,
+used: number | null,
 /**
- * The size of its replicas.
+ * `null` if it is offline.
  */
-bytes: Exact,
+replicas: number | null,
+/**
+ * The size of its replicas, likewise.
+ */
+bytes: Exact | null,
 /**
  * A phrase such as "full in 9 days at this pace"; `null` if there is no concern.
  */

@@ -9,24 +9,24 @@ export type GroupBehind = { id: string,
 /**
  * The wait of its oldest unread message; `null` if it is not known yet.
  */
-seconds: number | null, messages: Exact, direction: Direction,
+seconds: number | null, messages: Exact | null, direction: Direction,
 /**
  * The wait over the last hour.
  */
 history: Series | null, };
 
 /**
- * The log directories of the brokers that answer.
+ * The log directories. A figure is `null` unless all of its parts are known.
  */
 export type Storage = {
 /**
  * The size of all replicas.
  */
-bytes: Exact,
+bytes: Exact | null,
 /**
  * The bytes that are written per second, without replication.
  */
-bytesPerSecond: number,
+bytesPerSecond: number | null,
 /**
  * The used share of the fullest volume, from 0 to 1.
  */
