@@ -63,10 +63,13 @@ fn directories<'a>(before: &'a Image, after: &'a Image) -> impl Iterator<Item = 
 /// Counts the changes of leaders and replicas. It names no topic, since the subject is the cluster.
 fn placements(before: &Image, after: &Image) -> Vec<Change> {
     let (mut from, mut to) = (BTreeSet::<NodeId>::new(), BTreeSet::<NodeId>::new());
+    let mut led = BTreeMap::<NodeId, [usize; 2]>::new();
     let (mut moved, mut lost, mut regained, mut reassigned) = (0, 0, 0, 0);
     for (old, new) in after.topics.iter().filter_map(|new| Some((same(before, new)?, new))) {
         for (old, new) in old.partitions.iter().zip(&new.partitions).map(|(a, b)| (&a.placement, &b.placement)) {
             reassigned += usize::from(old.replicas != new.replicas);
+            old.leader.into_iter().for_each(|id| led.entry(id).or_default()[0] += 1);
+            new.leader.into_iter().for_each(|id| led.entry(id).or_default()[1] += 1);
             match (old.leader, new.leader) {
                 (Some(old), Some(new)) if old != new => {
                     moved += 1;
@@ -83,12 +86,9 @@ fn placements(before: &Image, after: &Image) -> Vec<Change> {
     let partitions = |number| count(number, "partition");
     let change = |number, what| (0 < number).then(|| Change::new(Subject::Cluster, what));
     // An election in the console records the same values, which shows that it is the cause.
-    let led = from.union(&to).map(|id| {
-        let led_in = |image: &Image| {
-            image.topics.iter().flat_map(|one| &one.partitions).filter(|one| one.placement.leader == Some(*id)).count()
-        };
-        Difference::new(format!("partitions led by broker {id}"), Some(led_in(before)), Some(led_in(after)))
-    });
+    let led = led
+        .iter()
+        .map(|(id, [old, new])| Difference::new(format!("partitions led by broker {id}"), Some(old), Some(new)));
     let changes = [
         change(reassigned, format!("The replicas of {} changed.", partitions(reassigned))),
         change(
@@ -187,6 +187,8 @@ mod tests {
                 "Created topic b.",
             ]
         );
+        // New partitions do not count, such as that of the journal's own topic.
+        assert_eq!(changes[1].differences[0], Difference::new("partitions led by broker 0", Some(1), Some(2)));
         assert_eq!(changes[5].differences, [Difference::new("min.insync.replicas", Some(1), Some(2))]);
         assert_eq!((compare(&Image::default(), &after), compare(&after, &after)), (vec![], vec![]));
     }
