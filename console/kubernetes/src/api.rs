@@ -75,7 +75,7 @@ impl ApiServer {
         );
         let mut patch = match &change.edit {
             Edit::Create => {
-                api.create(&PostParams { dry_run, field_manager }, &Document::new(change.manifest().clone())).await?;
+                api.create(&PostParams { dry_run, field_manager }, &Document::new(change.manifest.clone())).await?;
                 return Ok(Ok(true));
             }
             Edit::Spec(spec) => Some(json!({"spec": spec})),

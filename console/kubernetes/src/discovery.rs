@@ -48,7 +48,7 @@ pub(crate) fn discover(
 ) -> BTreeMap<String, Discovered> {
     let published = |resource: &Resource| {
         let entry = publications.get(&Publication::entry(resource.kind, &resource.namespace, &resource.name));
-        entry.filter(|entry| entry.uid == resource.uid())
+        entry.filter(|entry| entry.uid == resource.uid)
     };
     let services = resources.iter().filter(|one| one.kind != Kind::Kafka);
     let services: Vec<(&Resource, Address)> = services.map(|one| (*one, storage_of(one))).collect();
@@ -93,7 +93,7 @@ pub(crate) fn discover(
         }
         let name =
             if policy.qualifies_names { format!("{}_{}", kafka.namespace, kafka.name) } else { kafka.name.clone() };
-        Some((name, Discovered { uid: kafka.uid().to_owned(), scope, properties }))
+        Some((name, Discovered { uid: kafka.uid.clone(), scope, properties }))
     });
     clusters.collect()
 }
@@ -165,8 +165,8 @@ mod tests {
     }
 
     fn publish(resource: &Resource, key: &str) -> (String, Publication) {
-        let properties = [(key.to_owned(), resource.uid().to_owned())].into();
-        let publication = Publication { uid: resource.uid().to_owned(), properties, ..Publication::default() };
+        let properties = [(key.to_owned(), resource.uid.clone())].into();
+        let publication = Publication { uid: resource.uid.clone(), properties, ..Publication::default() };
         (Publication::entry(resource.kind, &resource.namespace, &resource.name), publication)
     }
 

@@ -13,7 +13,7 @@ pub(crate) const PENDING: &str = "The resource is changed. The operator applies 
 /// Replaces a preview's command by the change of the resource, and refuses a change that cannot be written. The YAML has only
 /// the changed `field` of the spec, because others may hold secrets, or take other rights to see.
 pub(crate) async fn preview(call: &Call, preview: Preview, change: &Change, field: &str) -> Preview {
-    let part = json!({field: change.manifest()["spec"][field]});
+    let part = json!({field: change.manifest["spec"][field]});
     preview_part(call, preview, change, &part).await
 }
 

@@ -21,8 +21,8 @@ pub struct Change {
     pub owner: Option<Owner>,
     /// The uid and the generation that the change was computed from.
     read_at: (String, i64),
-    /// The resource after the change.
-    manifest: Value,
+    /// The resource after the change, without other labels and annotations than the operator's.
+    pub manifest: Value,
 }
 
 /// The ways in which the console changes objects.
@@ -136,11 +136,6 @@ impl Change {
     pub fn fits(&self, document: &Value) -> bool {
         let (metadata, (uid, generation)) = (&document["metadata"], &self.read_at);
         metadata["uid"] == uid.as_str() && (self.kind.is_none() || metadata["generation"] == *generation)
-    }
-
-    /// Returns the resource after the change, without other labels and annotations than the operator's.
-    pub fn manifest(&self) -> &Value {
-        &self.manifest
     }
 
     /// Returns [`Change::manifest`] as YAML. For a deletion, it is the resource to remove.

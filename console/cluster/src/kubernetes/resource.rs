@@ -34,7 +34,8 @@ pub struct Resource {
     /// False for a KafkaTopic that is unmanaged, or that the operator refuses because its topic name has changed.
     pub(super) claims_name: bool,
     pub(super) created: Option<Timestamp>,
-    pub(super) uid: String,
+    /// The id that tells it from an earlier resource of the same name.
+    pub uid: String,
     pub(super) generation: i64,
     /// The version in which its author writes it.
     pub(super) api_version: String,
@@ -81,11 +82,6 @@ impl Resource {
             spec: spec.to_string().into(),
             status: document["status"].to_string().into(),
         })
-    }
-
-    /// Returns the id that tells it from an earlier resource of the same name.
-    pub fn uid(&self) -> &str {
-        &self.uid
     }
 
     /// Parses its spec. That of a Kafka or a connector can hold passwords, so it is not for visitors.

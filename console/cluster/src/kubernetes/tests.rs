@@ -90,11 +90,11 @@ fn a_change_is_shown_in_the_version_of_its_author_and_as_a_command() {
 #[test]
 fn a_topic_whose_name_kubernetes_refuses_gets_a_resource_of_another_name() {
     let create = |name| gather(&[]).create_topic(name, json!({})).unwrap();
-    assert_eq!((&*create("a.b-c").name, &create("a.b-c").manifest()["spec"]), ("a.b-c", &json!({})));
+    assert_eq!((&*create("a.b-c").name, &create("a.b-c").manifest["spec"]), ("a.b-c", &json!({})));
     for name in ["My_Orders", "a.-b", "__"] {
         let change = create(name);
         assert!(ottla_model::names::is_valid(&change.name) && change.name != name, "{}", change.name);
-        assert_eq!(change.manifest()["spec"]["topicName"], name);
+        assert_eq!(change.manifest["spec"]["topicName"], name);
     }
     assert_ne!(create("My_Orders").name, create("my_orders").name);
 }

@@ -110,7 +110,7 @@ fn a_topic_is_changed_in_its_resource_unless_a_tool_owns_it_or_somebody_was_fast
         r#"--patch={"status":{"topicId":"a"}}"#,
     ]);
     assert_eq!(runtime.block_on(platform.apply(&change)), Ok(()), "a new status is no conflict");
-    assert_eq!(console.get("kafkatopic", "free")["spec"], change.manifest()["spec"]);
+    assert_eq!(console.get("kafkatopic", "free")["spec"], change.manifest["spec"]);
     assert_eq!(runtime.block_on(platform.apply(&stale)), Err(ChangeError::Outdated));
     eventually("the change is seen", || topic("free").spec()["partitions"] == 2);
     let invalid = runtime.block_on(platform.apply(&topic("free").change_spec(json!({"partitions": "many"}))));

@@ -15,7 +15,7 @@ instances: Array<Instance>, settings: Array<Setting>, editableKeys: Array<string
  */
 resource: string | null,
 /**
- * The reason why errors, settings and offsets are left out.
+ * The reason why settings and offsets are left out.
  */
 concealment: Refusal | null, editRefusal: Refusal | null, refusal: Refusal | null, };
 
@@ -32,7 +32,7 @@ connect: string, name: string,
 /**
  * `source` or `sink`.
  */
-kind: string, health: Health, summary: string, tasks: number, runningTasks: number,
+kind: string, health: string, summary: string, tasks: number, runningTasks: number,
 /**
  * The first line of its first error, with the root cause.
  */
@@ -71,8 +71,6 @@ rows: Array<ConnectorRow>, };
  * The input of the action.
  */
 export type Control = "restart" | { "restart-task": number } | "pause" | "stop" | "resume";
-
-export type Health = "failed" | "starting" | "paused" | "stopped" | "running";
 
 export type Instance = {
 /**

@@ -5,7 +5,7 @@ import type { Refusal, SchemaReference } from "./shared";
 /**
  * The registry's verdict on a schema.
  */
-export type Check = { isCompatible: boolean, summary: string, objections: Array<Objection>,
+export type Check = { isCompatible: boolean, summary: string, objections: { text: string, remedy: string | null, rule: string | null }[],
 /**
  * The newest version and the new schema, laid out alike.
  */
@@ -16,8 +16,6 @@ export type LevelInput = { subject: string,
  * `null` returns to the registry's default.
  */
 level: string | null, };
-
-export type Objection = { text: string, remedy: string | null, rule: string | null, };
 
 export type RegisterInput = { subject: string,
 /**
