@@ -87,7 +87,7 @@ pub(super) async fn users(call: &Call) -> Result<Reply, Problem> {
         user.logins.extend(resource.kafka_name.starts_with("CN=").then(|| "Certificate".to_owned()));
         user.resource = Some(resource.name.clone());
         user.manager = resource.owner.as_ref().map(ToString::to_string);
-        user.trouble = resource.trouble().map(|condition| condition.message);
+        user.trouble = resource.trouble();
     }
     let rows = users.into_iter().map(|(principal, user)| UserRow {
         name: user_text(&principal).to_owned(),

@@ -84,11 +84,11 @@ pub(super) fn moves(view: &View) -> Vec<MoveRow> {
 
 pub(super) fn restarts(platform: &Facts) -> Vec<Restart> {
     let conditions = platform.kafka.as_ref().map(|kafka| kafka.conditions()).unwrap_or_default().into_iter();
-    let planned = conditions.filter(|one| one.holds && matches!(one.kind.as_str(), "Restarting" | "RestartPending"));
+    let planned = conditions.filter(|one| one.is_true() && matches!(one.kind(), "Restarting" | "RestartPending"));
     let planned = planned.map(|one| Restart {
-        is_running: one.kind == "Restarting",
-        text: one.message,
-        since: one.since.map(Time::from),
+        is_running: one.kind() == "Restarting",
+        since: ottla_model::condition::since(&one).map(Time::from),
+        text: one.message.unwrap_or_default(),
     });
     let requested = platform.pods.iter().filter(|pod| pod.is_restart_requested).map(|pod| Restart {
         is_running: false,
@@ -100,14 +100,13 @@ pub(super) fn restarts(platform: &Facts) -> Vec<Restart> {
 
 pub(super) fn rebalances(platform: &Facts) -> Vec<RebalanceRow> {
     let rows = platform.of_kind(Kind::KafkaRebalance).map(|resource| {
-        let state = resource.state();
-        let (state, message) = state.map_or(("New".to_owned(), String::new()), |state| (state.kind, state.message));
+        let state = resource.conditions().into_iter().find(|one| one.is_true() && one.kind() != "Warning");
         let result = KafkaRebalanceStatus::decode(&resource.status()).optimization_result;
         let figure = |field: &str| result.as_ref()?.get(field)?.as_u64();
         RebalanceRow {
             name: resource.name.clone(),
-            state,
-            message,
+            state: state.as_ref().map_or("New", |one| one.kind()).to_owned(),
+            message: state.and_then(|one| one.message).unwrap_or_default(),
             moves: figure("numReplicaMovements").map(Exact::from),
             bytes: figure("dataToMoveMB").map(|mebibytes| mebibytes.saturating_mul(1 << 20).into()),
         }
