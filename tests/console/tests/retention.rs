@@ -219,6 +219,7 @@ async fn a_shorter_retention_deletes_what_its_preview_said() -> Result<()> {
 #[tokio::test]
 async fn the_loss_in_tiered_storage_is_given_as_a_bound() -> Result<()> {
     let store = tempfile::tempdir()?;
+    std::fs::write(store.path().join("ottla-store"), "")?;
     let root = format!("rsm.config.storage.root={}", store.path().display());
     let tiering = [
         "remote.log.storage.system.enable=true",

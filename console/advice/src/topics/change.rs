@@ -187,7 +187,7 @@ fn of_limits(loss: &Loss, is_compacted: bool, bytes_max: Option<u64>) -> Vec<Con
     let mut all = of_loss(loss, is_compacted, ", at the brokers' next check");
     if 0 < loss.overdue {
         let (bound, messages) = (if is_compacted { "up to" } else { "at least" }, message_count(loss.overdue));
-        let text = format!("Later, {bound} {messages} will go that are already beyond the limit.");
+        let text = format!("Later, {bound} {messages} already beyond the limit will go.");
         all.push((Severity::ActNow, text + " Brokers delete only whole segments."));
     }
     if 0 < loss.emptied {

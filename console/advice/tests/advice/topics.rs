@@ -92,7 +92,7 @@ fn a_shorter_retention_says_what_goes_now_and_what_goes_later() {
     ■ act now: At the present pace, up to 20 messages will follow within 5 minutes.
     ○ unknown: The loss in 1 partition could not be measured.
     ■ act now: The group audit has not read all of them.
-    ■ act now: Later, at least 7 messages will go that are already beyond the limit. Brokers delete only whole segments.
+    ■ act now: Later, at least 7 messages already beyond the limit will go. Brokers delete only whole segments.
     ▲ look: The setting can be put back, but deleted messages cannot.
     ");
     insta::assert_snapshot!(say(Loss { now: 250, is_bound: true, emptied: 2, ..Loss::default() }), @r"
