@@ -1,11 +1,20 @@
 // The shell and the parts: budgets, narrow windows, the keys that work everywhere, and the rig's own guards.
 
+import type { Page } from "@playwright/test";
 import { SCREENS } from "../src/shell/screens";
 import { expect, test } from "./rig";
 import { Journey, violations } from "./rig/journey";
 
 /** Bytes on the wire, which the server compresses with gzip, for the first page with a cold cache. */
 const BUDGETS = { js: 150_000, css: 12_000, woff2: 80_000 };
+
+/** Changes the answers of a route, to show a state that a small cluster cannot reach. */
+async function alter(page: Page, path: string, change: (answer: Record<string, unknown>) => object) {
+  await page.route(`**/api/clusters/shop/${path}`, async (route) => {
+    const lines = (await (await route.fetch()).text()).trim().split("\n");
+    await route.fulfill({ body: lines.map((line) => `${JSON.stringify(change(JSON.parse(line)))}\n`).join("") });
+  });
+}
 
 test("the first load stays within its budgets", async ({ journey, page }) => {
   await journey.open("today");
@@ -44,33 +53,56 @@ test("no screen scrolls sideways at 320 px or at 200% zoom", async ({ cluster, j
   }
 });
 
-test("the parts are accessible in both themes, and keep their shapes in forced colors", async ({ journey, page }) => {
-  await journey.open("/parts");
+test("the parts are accessible in both themes, and keep their shapes in forced colors", async ({
+  cluster,
+  journey,
+  page,
+}) => {
+  await cluster.createTopic("shell-parts");
+  await cluster.produce("shell-parts", [{ key: "k", value: "v" }], ["--timestamp", "1m"]);
+  const refusals = { delete: { reason: "You lack the right Delete.", remedy: "Ask for it." } };
+  await alter(page, "topics/shell-parts", (topic) => ({ ...topic, messages: "9223372036854775807", refusals }));
+  await journey.open("topics/shell-parts");
   await journey.step("numbers are exact, and times name their zone", async () => {
     await expect(page.getByText("9223372036854775807")).toBeVisible();
-    await expect(page.getByText("2026-03-01 13:03 UTC")).toBeVisible();
+    await expect(page.getByTestId("as-of")).toContainText(/\d\d:\d\d\sUTC/);
     await page.emulateMedia({ colorScheme: "dark" });
   });
+  const opener = page.getByRole("button", { name: "Delete topic" });
   await journey.step("a forbidden button says why", async () => {
-    await journey.press(page.getByRole("button", { name: "Forbidden" }));
+    await journey.press(opener);
     await expect(page.getByRole("note")).toContainText("You lack the right Delete");
-    await page.keyboard.press("Escape");
   });
-  const opener = page.getByRole("button", { name: "Open a dialog" });
+  await page.unrouteAll({ behavior: "wait" });
+  await journey.open("topics/shell-parts");
   await journey.step("a dialog takes the focus", async () => {
     await opener.press("Enter");
-    await expect(page.getByLabel("Type orders to confirm")).toBeFocused();
+    await expect(page.getByLabel("Type shell-parts to confirm")).toBeFocused();
   });
   await page.keyboard.press("Escape");
   await expect(opener).toBeFocused();
 
   await page.emulateMedia({ forcedColors: "active", colorScheme: "light" });
   const background = await page.locator("html").evaluate((html) => getComputedStyle(html).backgroundColor);
+  await page.getByRole("button", { name: "Delete messages" }).click();
+  await expect(page.locator(".choice label:has(:checked)").first()).toHaveCSS("outline-style", "solid");
+  const finding = {
+    kind: "no-leader",
+    severity: "act-now",
+    what: "Lost.",
+    why: "",
+    remedy: "",
+    facts: [],
+    moreFacts: 0,
+  };
+  await alter(page, "today", (today) => ({ ...today, advice: { ...Object(today.advice), findings: [finding] } }));
+  await page.goto(new URL("../today", page.url()).href);
   const alarm = page.locator(".mark[data-state=act-now]").first();
   await expect(alarm.locator("path")).not.toHaveCSS("fill", background);
   await expect(alarm).not.toHaveCSS("border-top-color", "rgba(0, 0, 0, 0)");
+  await alter(page, "messages/search", (step) => ({ ...step, state: "running", share: 0.42 }));
+  await page.goto(new URL("messages?q=shell-parts", page.url()).href);
   await expect(page.locator(".progress > span")).not.toHaveCSS("background-color", background);
-  await expect(page.locator(".choice label:has(:checked)")).toHaveCSS("outline-style", "solid");
 });
 
 test("the keyboard goes anywhere, also to a name that a URL cannot hold as it is", async ({
@@ -118,9 +150,9 @@ test("the keyboard goes anywhere, also to a name that a URL cannot hold as it is
 test("the guards notice what they are there for", async ({ context, page, server }) => {
   const journey = new Journey(page, async () => server);
   await journey.guard(context);
-  await journey.open("/parts");
+  await journey.open("today");
   journey.keyboardOnly();
-  await page.getByRole("button", { name: "Quiet" }).click();
+  await journey.sentence.click();
   await expect.poll(() => journey.clicks).toBe(1);
   expect(() => journey.check()).toThrow(/clicks/);
   await page.evaluate(() =>

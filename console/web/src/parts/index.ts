@@ -1,4 +1,4 @@
-// Everything that a screen is made of. `README.md` has an example, and `/parts` shows each of them.
+// Everything that a screen is made of. `README.md` has an example.
 
 export * from "../address";
 export { apiUrl, Failure, get, post, postLines, problemOf } from "../api/client";

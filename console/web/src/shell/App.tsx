@@ -1,4 +1,4 @@
-// Chooses what an address shows: the login, the page of parts, or a screen of a cluster inside the shell.
+// Chooses what an address shows: the login, or a screen of a cluster inside the shell.
 
 import { Component, type ReactNode, useEffect } from "react";
 import { navigate, useAddress } from "../address";
@@ -15,8 +15,7 @@ import { SCREENS } from "./screens";
 
 export function App() {
   const { cluster, screen, rest } = useAddress();
-  if (!cluster)
-    return <Boundary>{screen === "login" || screen === "parts" ? <Screen id={screen} /> : <Entrance />}</Boundary>;
+  if (!cluster) return <Boundary>{screen === "login" ? <Screen id={screen} /> : <Entrance />}</Boundary>;
   const id = screen || "today";
   return (
     <Shell>

@@ -80,8 +80,6 @@ test("pictures", async ({ page, start }) => {
   await takeAll("failing", "gone", LISTS);
   await takeAll("well", "shop", WELL);
 
-  await visit(page, `${url}/parts`);
-  await take(page, "parts");
   const login = {
     login: "password",
     "cluster.shop.visitor.kafka.bootstrap.servers": sample.cluster.scramBootstrap,
