@@ -122,10 +122,17 @@ pub fn summarize_topics(totals: &Totals<'_>) -> Headline {
 /// Returns the opening of a topic's page, and the findings about the topic. `facts` holds no other topic.
 pub fn inspect_topic(facts: &ClusterFacts, usage: &Usage, now: Timestamp) -> (Headline, Report) {
     let mut report = inspect_cluster(facts, now);
-    report.findings.retain(|finding| {
-        matches!(finding.kind, Kind::NoLeader | Kind::BelowMinIsr | Kind::ReplicasMissing | Kind::WeakSettings)
-    });
     let topic = facts.topics.known().and_then(|topics| topics.value.first_key_value());
+    // Until the controller has fenced a dead broker, its replicas still count as in sync.
+    let is_silent = |id| facts.brokers.known().and_then(|all| all.value.get(id)?.silence.as_ref()).is_some();
+    let needs_silent =
+        topic.iter().flat_map(|(_, topic)| &topic.partitions).flat_map(|one| &one.in_sync).any(is_silent);
+    report.findings.retain(|finding| match finding.kind {
+        Kind::NoLeader | Kind::BelowMinIsr | Kind::ReplicasMissing | Kind::WeakSettings => true,
+        Kind::NodeAway => needs_silent && finding.severity == Severity::ActNow,
+        Kind::QuorumAtRisk => facts.lacks_controller,
+        _ => false,
+    });
     let place = topic.map(|(name, _)| format!(" (topic {name})")).unwrap_or_default();
     for finding in &mut report.findings {
         // The page names the topic already.

@@ -49,11 +49,13 @@ fn the_list_names_only_the_topics_in_the_worst_state() {
 #[test]
 fn a_topic_opens_with_its_trouble_or_else_with_its_traffic() {
     let headline = |leader, usage: &Usage| {
-        let partition = Partition { leader, replicas: vec![NodeId(1)], in_sync: vec![NodeId(1)] };
+        let replicas = vec![Option::unwrap_or(leader, NodeId(1))];
+        let silent = Broker { silence: Some("connection refused".to_owned()), ..Broker::default() };
+        let partition = Partition { leader, in_sync: replicas.clone(), replicas };
         let settings = TopicSettings { retention: Some(Duration::from_secs(7 * 86_400)), ..Default::default() };
         let topic = Topic { partitions: vec![partition.into()], settings: Some(settings) };
         let facts = ClusterFacts {
-            brokers: known([(NodeId(1), Broker::default())].into()),
+            brokers: known([(NodeId(1), Broker::default()), (NodeId(2), silent)].into()),
             topics: known([("orders".to_owned(), topic)].into()),
             ..Default::default()
         };
@@ -65,6 +67,7 @@ fn a_topic_opens_with_its_trouble_or_else_with_its_traffic() {
     let busy = Usage { messages_per_second: 41.7, ..used() };
     assert_eq!(headline(Some(NodeId(1)), &busy).summary, "42 messages arrive each second.");
     assert_eq!(headline(None, &busy).summary, "1 partition has no leader, and cannot be read or written.");
+    assert_eq!(headline(Some(NodeId(2)), &busy).summary, "1 broker does not answer.");
 }
 
 #[test]

@@ -123,7 +123,8 @@ pub(super) async fn page(call: &Call, name: &str) -> Result<Reply, Problem> {
         is_compacted: usage.is_compacted,
         bytes: size.map(|size| size.bytes.into()),
         stored_bytes: size.map(|size| size.stored_bytes.into()),
-        messages_per_second: topic.messages_per_second,
+        // The rate lacks the partitions whose leaders do not answer.
+        messages_per_second: usage.messages.and(topic.messages_per_second),
         bytes_per_second: size.map(|size| size.bytes_per_second),
         oldest: usage.oldest.map(Time::from),
         history: view.topic_history(topic),

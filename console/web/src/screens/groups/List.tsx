@@ -72,6 +72,7 @@ const columns: Column<GroupRow>[] = [
     header: "Last hour",
     width: 120,
     cell: (row) =>
+      row.direction &&
       row.history && <Sparkline topMin={60} values={row.history.values} label="Time behind in the last hour" />,
   },
   {
