@@ -135,7 +135,7 @@ fn why_finds_groups_that_do_not_read() {
 
     shell.backlog("left", 1, 3);
     shell.await_cause("left", "nobody-reads", "The group has no members");
-    assert!(shell.run("ottla why left --watch 0s").starts_with("Group left is 30 records and 1 h"));
+    assert!(shell.run("ottla why left --watch 0s").starts_with("Group left is up to 30 records and 1 h"));
     shell.run("ottla configs alter --topic left --add-config retention.ms=7200000");
     shell.await_cause("left", "deleted-unread", "The topic keeps records for 2 h");
 

@@ -15,7 +15,7 @@ fn a_terminal_is_asked_again_if_the_group_has_moved_since_the_preview() {
          { asked 1; ottla groups reset g --topic a --to-offset 95 --execute >&2; echo y; asked 2; echo y; } |
          script --quiet --flush --return --command 'ottla groups reset g --topic a --to-offset 77' seen",
     );
-    for words in ["skips 57 messages", "nothing was done", "reads 18 messages again", "the offsets were reset"] {
+    for words in ["skips up to 57 messages", "nothing was done", "up to 18 messages again", "the offsets were reset"] {
         assert!(dialog.contains(words), "{dialog}");
     }
     assert_eq!(shell.cells("ottla groups describe g", "currentOffset"), "77");

@@ -73,8 +73,8 @@ pub struct Sample {
     pub members: BTreeMap<String, Member>,
     /// All partitions of the topics that it has committed on or is assigned, as far as their leaders answered.
     pub partitions: BTreeMap<PartitionName, Position>,
-    /// The number of further partitions, whose leaders did not answer.
-    pub unmeasured: usize,
+    /// The further partitions, whose leaders did not answer, each with its committed offset.
+    pub unmeasured: BTreeMap<PartitionName, Option<Offset>>,
 }
 
 /// A member of a group.
@@ -178,15 +178,11 @@ pub fn inspect_group(facts: &GroupFacts, now: Timestamp) -> Report {
     findings.sort_by_key(|finding| finding.kind);
     let lag: usize = group.partitions.iter().map(|one| one.lag).sum();
     let waited = group.partitions.iter().filter_map(|one| one.age).max_by(f64::total_cmp);
-    let unmeasured = facts.latest.value.unmeasured;
-    let bound = match (0 < unmeasured, group.partitions.iter().any(Progress::is_uncertain)) {
-        (false, false) => "",
-        (false, true) => "up to ",
-        (true, false) => "at least ",
-        (true, true) => "perhaps ",
-    };
+    let unmeasured = facts.latest.value.unmeasured.len();
+    // The lag counts offsets, of which some may hold no record. Without a commit, the group may also have skipped some.
+    let bound = if unmeasured == 0 { "up to" } else { "perhaps" };
     let time = waited.map(|age| format!(" and {}", duration(age))).unwrap_or_default();
-    let amount = format!("{bound}{}{time}", count(lag, "record"));
+    let amount = format!("{bound} {}{time}", count(lag, "record"));
     let state = match findings.first() {
         Some(cause) if 0 < lag => format!("is {amount} behind. {}", cause.what),
         _ if 0 < unmeasured && group.partitions.iter().all(|one| !one.is_behind) => {

@@ -89,8 +89,9 @@ impl Observer {
         let answered = || starts.iter().filter(|(_, start)| start.is_ok()).map(|(name, _)| name);
         let mut ends = self.relay.edges(answered(), Edge::End, Isolation::ReadUncommitted).await;
         let mut stables = self.relay.edges(answered(), Edge::End, Isolation::ReadCommitted).await;
-        let mut partitions = BTreeMap::new();
+        let (mut partitions, mut unmeasured) = (BTreeMap::new(), BTreeMap::new());
         for name in &names {
+            let committed = commits.get(name).copied().filter(|offset| 0 <= offset.0);
             let mut read = || {
                 let [start, end, stable] = [&mut starts, &mut ends, &mut stables].map(|found| {
                     found.remove(name).map_or(Err("its leader did not answer".to_owned()), |one| {
@@ -99,24 +100,20 @@ impl Observer {
                 });
                 let (start, end, stable) = (start?, end?, stable?);
                 let leader = self.relay.route(name).map_err(|error| error.to_string())?.leader;
-                let committed = commits.get(name).copied().filter(|offset| 0 <= offset.0);
                 Ok::<_, String>(Position { leader, committed, start, stable: stable.min(end), end })
             };
             match read() {
                 Ok(position) => drop(partitions.insert(name.clone(), position)),
-                Err(error) => gaps.push(gap(&format!("partition {}-{}", name.0, name.1), error)),
+                Err(error) => {
+                    unmeasured.insert(name.clone(), committed);
+                    gaps.push(gap(&format!("partition {}-{}", name.0, name.1), error));
+                }
             }
         }
-        let (unmeasured, members) = (names.len() - partitions.len(), group.members.into_iter());
-        let members = members
+        let members = (group.members.into_iter())
             .map(|one| (one.id, Member { client_id: one.client_id, host: one.host, partitions: one.partitions }));
-        Ok(Some(seen(Sample {
-            state: group.state,
-            is_for_coordination,
-            members: members.collect(),
-            partitions,
-            unmeasured,
-        })))
+        let (state, members) = (group.state, members.collect());
+        Ok(Some(seen(Sample { state, is_for_coordination, members, partitions, unmeasured })))
     }
 
     /// Adds the facts that could explain the lag in the latest sample.

@@ -19,8 +19,8 @@ pub async fn topic_ids(
     Ok(topics.map(|topic| (topic.name, topic.id.to_string())).collect())
 }
 
-/// Returns the messages that a reset skips, or repeats if negative. Those that were deleted count as neither. Without a
-/// valid old offset, the group may have read nothing.
+/// Returns the offsets that a reset skips, or repeats if negative. Some may hold no message, because of transactions or
+/// compaction. Those before the log's start do not count. Without a valid old offset, the group may have read nothing.
 pub fn shift(reset: &Reset) -> i64 {
     reset.new.0 - reset.old.filter(|old| *old <= reset.end).map_or(reset.start, |old| old.max(reset.start)).0
 }
@@ -34,8 +34,8 @@ pub fn consequences(resets: &[Reset], deleted: usize) -> Vec<(Severity, String)>
     let new = resets.iter().filter(|one| one.old.is_none()).count();
     let clamped = resets.iter().filter(|one| one.is_clamped).count();
     let texts = [
-        (total(1), Severity::Look, "message", "The group skips {}."),
-        (total(-1), Severity::Look, "message", "The group reads {} again."),
+        (total(1), Severity::Look, "message", "The group skips up to {}."),
+        (total(-1), Severity::Look, "message", "The group reads up to {} again."),
         (new, Severity::Note, "partition", "The group gets an offset in {} where it has none."),
         (
             deleted,

@@ -6,7 +6,7 @@
 
 mod abort;
 mod delete;
-mod list;
+pub(crate) mod list;
 mod members;
 pub(crate) mod offsets;
 mod page;

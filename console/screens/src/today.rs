@@ -6,19 +6,17 @@ use std::cmp::Reverse;
 
 use ottla_advice::{Finding, Report};
 use ottla_console_cluster::image::{Direction, Lag};
-use ottla_console_cluster::{Advice, Call, Exact, Freshness, GroupLag, Problem, Reply, Series, Traffic, Verb, View};
+use ottla_console_cluster::{Call, Exact, Freshness, GroupLag, Problem, Reply, Traffic, Verb, View};
 use ottla_observer::gap;
 use serde::Serialize;
 use ts_rs::TS;
 
 pub(crate) use self::migrations::report;
+use crate::groups::list::{GroupRow, row};
 use crate::typescript::Types;
 
 /// The groups that are listed. Groups has the rest.
 const GROUPS_MAX: usize = 5;
-
-/// The values of a group's small chart.
-const POINTS_MAX: usize = 60;
 
 /// The whole screen.
 #[derive(Debug, Serialize, TS)]
@@ -28,7 +26,7 @@ struct Today {
     /// The sentence of `ottla status`. It differs from that of `advice` only while the cluster does not answer.
     sentence: String,
     /// The report of `ottla status`, from the latest image.
-    advice: Advice,
+    advice: Report,
     /// The number of topics, without internal ones.
     topics: usize,
     /// The number of groups.
@@ -36,7 +34,7 @@ struct Today {
     /// The number of groups that are behind.
     groups_behind: usize,
     /// The worst of them.
-    behind: Vec<GroupBehind>,
+    behind: Vec<GroupRow>,
     /// The reason why groups may be missing.
     groups_problem: Option<Problem>,
     traffic: Traffic,
@@ -54,19 +52,6 @@ struct Storage {
     bytes_per_second: Option<f64>,
     /// The used share of the fullest volume, from 0 to 1.
     fullest: Option<f64>,
-}
-
-/// A group in which a message has waited long.
-#[derive(Debug, Serialize, TS)]
-#[serde(rename_all = "camelCase")]
-struct GroupBehind {
-    id: String,
-    /// The wait of its oldest unread message; `null` if it is not known yet.
-    seconds: Option<f64>,
-    messages: Option<Exact>,
-    direction: Direction,
-    /// The wait over the last hour.
-    history: Option<Series>,
 }
 
 pub(crate) fn types(types: &mut Types) {
@@ -91,19 +76,12 @@ pub(crate) fn outage(view: &View) -> Option<Finding> {
     Some(if view.hibernation().is_some() { Finding { what: answer, remedy, ..finding } } else { finding })
 }
 
-fn today(view: &View, report: Report) -> Today {
+fn today(view: &View, advice: Report) -> Today {
     let behind = view.groups().filter_map(|group| Some((group, group.lag.filter(Lag::is_behind)?)));
     let mut behind: Vec<(GroupLag<'_>, Lag)> = behind.collect();
     // Groups that were abandoned long ago would otherwise crowd out the one that broke today.
     behind.sort_by_key(|(_, lag)| (lag.direction == Direction::Stopped && lag.moved_at.is_none(), Reverse(lag.time)));
-    let rows = behind.iter().take(GROUPS_MAX).map(|(one, lag)| GroupBehind {
-        id: one.group.id.to_string(),
-        seconds: lag.time.map(|time| time.as_secs_f64()),
-        messages: lag.messages.map(Exact::from),
-        direction: lag.direction,
-        history: one.history().map(|history| history.thinned(POINTS_MAX)),
-    });
-    let advice = Advice::from(report);
+    let rows = behind.iter().take(GROUPS_MAX).map(|(one, _)| row(*one));
     Today {
         freshness: view.freshness(),
         sentence: outage(view).map_or_else(|| advice.summary.clone(), |outage| outage.what),

@@ -43,7 +43,7 @@ test("a group that chokes on a message shows it, and steps past it @timed", asyn
   });
   await journey.step("the open dialog notices that it has", async () => {
     await leave();
-    await expect(journey.dialog).toContainText("The group skips 1 message.");
+    await expect(journey.dialog).toContainText("The group skips up to 1 message.");
     await journey.press(skip);
     await expect(journey.announcement).toContainText("past the message at offset 2 in invoices-0");
   });
@@ -66,7 +66,7 @@ test("a group moves to a time in all its topics, and is put back @timed", async 
   await journey.step("the preview changes nothing", async () => {
     await journey.press(page.getByRole("button", { name: "Move offsets" }));
     await page.keyboard.insertText("2h");
-    await expect(journey.dialog).toContainText("The group reads 8 messages again.");
+    await expect(journey.dialog).toContainText("The group reads up to 8 messages again.");
     await expect(journey.dialog.getByRole("row")).toHaveText([/Before/, "refunds-0734 again", "returns-0954 again"]);
     expect(await offsets()).toBe("7 9");
   });
@@ -79,7 +79,7 @@ test("a group moves to a time in all its topics, and is put back @timed", async 
   await journey.step("preview putting it back", async () => {
     await journey.open("changes?filter=refunds&source=console");
     await journey.press(page.getByRole("button", { name: /^Put back: Moved/ }));
-    await expect(journey.dialog).toContainText("The group skips 8 messages.");
+    await expect(journey.dialog).toContainText("The group skips up to 8 messages.");
   });
   const back = await journey.dialog.locator("pre").innerText();
   await journey.step("put it back", async () => {
@@ -126,7 +126,9 @@ test("the page says what `ottla why` says, and its offers work", async ({ cluste
   });
   await journey.step("compare", async () => {
     const report = JSON.parse(await cluster.ottla(["why", "bookkeeping", "--watch", "0s", "--output", "json"]));
-    expect(report.summary).toBe("Group bookkeeping is 3 records and 3 days 12 h behind. Nobody reads topic ledger.");
+    expect(report.summary).toBe(
+      "Group bookkeeping is up to 3 records and 3 days 12 h behind. Nobody reads topic ledger.",
+    );
     await expect(journey.sentence).toHaveText(report.summary);
     await expect(page.getByRole("list", { name: "Findings" })).toContainText(report.findings[1].what);
   });

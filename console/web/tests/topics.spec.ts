@@ -182,7 +182,7 @@ test("messages that arrive after a preview are neither skipped nor deleted", asy
   await journey.step("move to the end", async () => {
     await page.getByRole("button", { name: "Move offsets" }).click();
     await journey.dialog.getByText("Latest", { exact: true }).click();
-    await expect(journey.dialog).toContainText("The group skips 5 messages.");
+    await expect(journey.dialog).toContainText("The group skips up to 5 messages.");
     await cluster.produce("busy", orders(2));
     await journey.dialog.getByRole("button", { name: "Move offsets" }).click();
     await expect(journey.announcement).toContainText("Moved group busy-reader");

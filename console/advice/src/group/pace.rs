@@ -119,6 +119,12 @@ fn rates(group: &Group<'_>, moving: &[&Partition<'_>], now: Timestamp) -> Findin
     let scope = if is_all { "" } else { " on the partitions that move" };
     let at = words::time(words::after(group.facts.latest.as_of, left), now);
     let what = format!("At this pace, the group catches up{scope} in {}, by {at}.", duration(left));
-    Finding::new(Kind::CatchingUp, Severity::Note, [what, compare(moving), "Wait.".to_owned()])
+    // Several moves by a tool look like the commits of a consumer that assigns partitions to itself.
+    let remedy = if group.facts.latest.value.members.is_empty() {
+        "The group has no members. If a tool has moved its offsets, start its consumers. Otherwise wait."
+    } else {
+        "Wait."
+    };
+    Finding::new(Kind::CatchingUp, Severity::Note, [what, compare(moving), remedy.to_owned()])
         .with(group.describe(moving))
 }

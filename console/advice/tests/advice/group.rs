@@ -116,7 +116,7 @@ fn nothing_is_claimed_without_facts() {
         first_positions(facts).for_each(|one| (one.committed, one.start) = (None, Offset(COMMITTED)));
     });
     cases.group("a partition has no leader", &[Unchecked], watched(1, &[(Some(0), 0, 0, 0, 0)]), |facts| {
-        facts.latest.value.unmeasured = 1;
+        facts.latest.value.unmeasured.insert(name(1), None);
         facts.gaps.push(gap("partition orders-1", "it has no leader"));
     });
     cases.group("one sample shows no movement", &[], watched(1, &[STUCK]), |facts| facts.earlier.clear());

@@ -13,7 +13,8 @@ use ottla_wire::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_wire::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerProtocolAssignment, DescribeGroupsRequest,
     DescribeGroupsResponse, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ListGroupsRequest,
-    ListGroupsResponse, Message, OffsetFetchRequest, OffsetFetchResponse, Reader,
+    ListGroupsResponse, Message, OffsetFetchRequest, OffsetFetchResponse, Reader, ShareGroupDescribeRequest,
+    ShareGroupDescribeResponse, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
 };
 
 use super::brokers::{Brokers, Failures};
@@ -43,6 +44,10 @@ pub(super) async fn read(brokers: &mut Brokers, before: &Image, image: &mut Imag
     failures.extend(ask(brokers, image, is_classic, (request, i16::MAX), read_classic).await);
     let request = |ids: Ids| ConsumerGroupDescribeRequest { group_ids: ids.collect(), ..Default::default() };
     failures.extend(ask(brokers, image, |group| is_due(group, "consumer"), (request, i16::MAX), read_members).await);
+    let request = |ids: Ids| ShareGroupDescribeRequest { group_ids: ids.collect(), ..Default::default() };
+    failures.extend(ask(brokers, image, |group| is_due(group, "share"), (request, i16::MAX), read_sharers).await);
+    let request = |ids: Ids| StreamsGroupDescribeRequest { group_ids: ids.collect(), ..Default::default() };
+    failures.extend(ask(brokers, image, |group| is_due(group, "streams"), (request, i16::MAX), read_topologies).await);
     let one = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
     let request = |ids: Ids| OffsetFetchRequest { groups: ids.map(one).collect(), ..Default::default() };
     failures.extend(ask(brokers, image, |group| &*group.kind != "share", (request, FETCH_VERSION), read_commits).await);
@@ -144,6 +149,29 @@ fn read_members(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientErro
         let mut topics = BTreeSet::new();
         for member in &group.members {
             topics.extend(member.assignment.topic_partitions.iter().map(|one| one.topic_name.to_string()));
+        }
+        assign(image, &group.group_id, &topics);
+    }
+    Ok(())
+}
+
+fn read_sharers(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
+    for group in &answer.read::<ShareGroupDescribeResponse<'_>>()?.groups {
+        let mut topics = BTreeSet::new();
+        for member in &group.members {
+            topics.extend(member.assignment.topic_partitions.iter().map(|one| one.topic_name.to_string()));
+        }
+        assign(image, &group.group_id, &topics);
+    }
+    Ok(())
+}
+
+fn read_topologies(answer: &Answer<'_>, image: &mut Image) -> Result<(), ClientError> {
+    for group in &answer.read::<StreamsGroupDescribeResponse<'_>>()?.groups {
+        let mut topics = BTreeSet::new();
+        for part in group.topology.iter().flat_map(|one| &one.subtopologies).flatten() {
+            topics.extend(part.source_topics.iter().map(|name| name.to_string()));
+            topics.extend(part.repartition_source_topics.iter().map(|topic| topic.name.to_string()));
         }
         assign(image, &group.group_id, &topics);
     }

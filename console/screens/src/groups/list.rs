@@ -29,7 +29,7 @@ pub(super) struct GroupList {
 
 #[derive(Debug, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
-struct GroupRow {
+pub(crate) struct GroupRow {
     id: String,
     /// `classic`, `consumer`, `share` or `streams`; or the protocol of a group that reads no topics, such as `connect`.
     kind: String,
@@ -70,7 +70,7 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
     Ok(Reply::json(&GroupList { sentence, freshness, gap, count, page: page.map(row) }))
 }
 
-fn row(one: GroupLag<'_>) -> GroupRow {
+pub(crate) fn row(one: GroupLag<'_>) -> GroupRow {
     let group = one.group;
     GroupRow {
         id: group.id.to_string(),

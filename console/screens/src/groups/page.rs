@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_advice::group::{Member, Progress};
 use ottla_advice::{GroupFacts, Kind, Lead, PartitionName};
 use ottla_console_cluster::{
-    Advice, Call, Exact, Operation, Page, Problem, Refusal, Reply, Series, Time, WatchedGroup, Window, command,
+    Call, Exact, Operation, Page, Problem, Refusal, Reply, Report, Series, Time, WatchedGroup, Window, command,
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -16,7 +16,7 @@ use super::members::{MemberRow, locate};
 #[derive(Debug, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct GroupPage {
-    advice: Advice,
+    advice: Report,
     /// True if further causes may show in a few seconds.
     is_still_watching: bool,
     /// The command that prints the same advice.
@@ -42,7 +42,7 @@ pub(super) struct GroupPage {
     members: Vec<MemberRow>,
     /// The members that have left in the last half minute.
     former_members: Vec<MemberRow>,
-    topics: Vec<String>,
+    topics: BTreeSet<String>,
     /// The longest wait first.
     partitions: Page<PartitionRow>,
 }
@@ -82,8 +82,8 @@ struct PartitionRow {
     committed: Option<Exact>,
     /// The offset of the first unread message.
     next: Option<Exact>,
-    end: Exact,
-    lag: Exact,
+    end: Option<Exact>,
+    lag: Option<Exact>,
     seconds_behind: Option<f64>,
     is_behind: bool,
     /// The client ids of the members that it is assigned to. Only a share group has several.
@@ -121,7 +121,7 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
     let may_crash = report.findings.iter().any(|one| matches!(one.kind, Kind::NobodyReads | Kind::MembersChurn));
     let oldest = progress.iter().find(|one| may_crash && one.is_behind);
     let rates = listed.and_then(|one| one.lag?.rates);
-    let lag = progress.iter().map(|one| one.lag).reduce(usize::saturating_add).filter(|_| latest.unmeasured == 0);
+    let lag = progress.iter().map(|one| one.lag).reduce(usize::saturating_add).filter(|_| latest.unmeasured.is_empty());
     let longest = progress.iter().filter_map(|one| one.age).max_by(f64::total_cmp);
     let page = GroupPage {
         is_still_watching,
@@ -143,9 +143,9 @@ pub(super) async fn answer(call: &Call) -> Result<Reply, Problem> {
         member_count: latest.members.len(),
         members: locate(call, members).await,
         former_members: locate(call, former_members).await,
-        topics: latest.partitions.keys().map(|name| name.0.clone()).collect::<BTreeSet<_>>().into_iter().collect(),
-        partitions: partitions(&facts, progress, &window),
-        advice: report.into(),
+        topics: latest.partitions.keys().chain(latest.unmeasured.keys()).map(|name| name.0.clone()).collect(),
+        partitions: partitions(&facts, &progress, &window),
+        advice: report,
     };
     Ok(Reply::json(&page))
 }
@@ -173,21 +173,24 @@ fn offer(lead: &Lead) -> Option<Offer> {
     })
 }
 
-fn partitions(facts: &GroupFacts, mut all: Vec<Progress<'_>>, window: &Window) -> Page<PartitionRow> {
-    all.retain(|one| window.admits(&format!("{}-{}", one.name.0, one.name.1)));
-    // Those that are behind keep their order, and the others follow by name.
-    all.sort_by_key(|one| (!one.is_behind).then_some(one.name));
-    window.cut(all.into_iter()).map(|Progress { name, position, lag, age, is_behind, .. }| {
+fn partitions(facts: &GroupFacts, progress: &[Progress<'_>], window: &Window) -> Page<PartitionRow> {
+    let unmeasured = facts.latest.value.unmeasured.iter().map(|(name, committed)| (name, *committed, None));
+    let measured = progress.iter().map(|one| (one.name, one.position.committed, Some(one)));
+    let mut all = Vec::from_iter(unmeasured.chain(measured));
+    all.retain(|(name, ..)| window.admits(&format!("{}-{}", name.0, name.1)));
+    // Those that may be behind keep their order, and the others follow by name.
+    all.sort_by_key(|(name, _, one)| one.is_some_and(|one| !one.is_behind).then_some(*name));
+    window.cut(all.into_iter()).map(|(name, committed, one)| {
         let readers = facts.latest.value.members.values().filter(|member| member.partitions.contains(name));
         PartitionRow {
             topic: name.0.clone(),
             partition: name.1,
-            committed: position.committed.map(Exact::from),
+            committed: committed.map(Exact::from),
             next: facts.unread.get(name).and_then(|seen| seen.value).map(|unread| unread.offset.into()),
-            end: position.end.into(),
-            lag: lag.into(),
-            seconds_behind: age,
-            is_behind,
+            end: one.map(|one| one.position.end.into()),
+            lag: one.map(|one| one.lag.into()),
+            seconds_behind: one.and_then(|one| one.age),
+            is_behind: one.is_some_and(|one| one.is_behind),
             readers: readers.map(|member| member.client_id.clone()).collect(),
         }
     })

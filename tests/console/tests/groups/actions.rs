@@ -51,8 +51,8 @@ fn a_move_does_what_its_preview_said_or_nothing() {
                 let before = rig.unread(&id);
                 rig.console.apply("groups/move", &input, &seen).unwrap();
                 let said = match before - rig.unread(&id) {
-                    skipped @ 0.. => format!("The group skips {skipped} messages."),
-                    again => format!("The group reads {} messages again.", -again),
+                    skipped @ 0.. => format!("The group skips up to {skipped} messages."),
+                    again => format!("The group reads up to {} messages again.", -again),
                 };
                 assert_eq!(seen["preview"]["consequences"][0]["text"], said, "seed {seed}");
                 assert!(String::from_utf8_lossy(&printed.unwrap().stderr).contains(&said), "seed {seed}");

@@ -163,6 +163,8 @@ impl Situation {
         let (row, page) = (row(console, &self.id)?, console.get(&format!("groups/group?id={}", self.id))?);
         ensure!(row["lag"].is_null() && row["direction"] != "keeps-up", "{row}");
         ensure!(page["lag"].is_null() && page["secondsBehind"].is_null(), "{page}");
+        let first = &page["partitions"]["rows"][0];
+        ensure!(first["topic"].is_string() && first["lag"].is_null(), "the partition without a leader has no row");
         let described = ottla(bootstrap)?.args(["groups", "describe", &self.id]).output()?.stderr;
         ensure!(String::from_utf8_lossy(&described).contains("not known"), "`ottla groups describe` has a total");
         let summary = why(bootstrap, &self.id)?;

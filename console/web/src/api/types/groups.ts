@@ -1,6 +1,6 @@
 // Generated from the Rust types. Do not edit; run
 // OTTLA_WRITE_TYPES=1 cargo test -p ottla-console-screens --test types
-import type { Advice, Direction, Exact, Freshness, Page, Problem, Refusal, Series, Time } from "./shared";
+import type { Direction, Exact, Freshness, Page, Problem, Refusal, Report, Series, Time } from "./shared";
 
 /**
  * The groups in sight.
@@ -18,7 +18,7 @@ count: number, page: Page<GroupRow>, };
 /**
  * One group.
  */
-export type GroupPage = { advice: Advice,
+export type GroupPage = { advice: Report,
 /**
  * True if further causes may show in a few seconds.
  */
@@ -161,7 +161,7 @@ export type PartitionRow = { topic: string, partition: number, committed: Exact 
 /**
  * The offset of the first unread message.
  */
-next: Exact | null, end: Exact, lag: Exact, secondsBehind: number | null, isBehind: boolean,
+next: Exact | null, end: Exact | null, lag: Exact | null, secondsBehind: number | null, isBehind: boolean,
 /**
  * The client ids of the members that it is assigned to. Only a share group has several.
  */

@@ -1,19 +1,7 @@
 // Generated from the Rust types. Do not edit; run
 // OTTLA_WRITE_TYPES=1 cargo test -p ottla-console-screens --test types
-import type { Advice, Direction, Exact, Freshness, Problem, Series, Traffic } from "./shared";
-
-/**
- * A group in which a message has waited long.
- */
-export type GroupBehind = { id: string,
-/**
- * The wait of its oldest unread message; `null` if it is not known yet.
- */
-seconds: number | null, messages: Exact | null, direction: Direction,
-/**
- * The wait over the last hour.
- */
-history: Series | null, };
+import type { GroupRow } from "./groups";
+import type { Exact, Freshness, Problem, Report, Traffic } from "./shared";
 
 /**
  * The log directories. A figure is `null` unless all of its parts are known.
@@ -43,7 +31,7 @@ sentence: string,
 /**
  * The report of `ottla status`, from the latest image.
  */
-advice: Advice,
+advice: Report,
 /**
  * The number of topics, without internal ones.
  */
@@ -59,7 +47,7 @@ groupsBehind: number,
 /**
  * The worst of them.
  */
-behind: Array<GroupBehind>,
+behind: Array<GroupRow>,
 /**
  * The reason why groups may be missing.
  */

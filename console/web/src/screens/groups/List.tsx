@@ -3,6 +3,7 @@
 import type { GroupList, GroupRow } from "../../api/types/groups";
 import {
   Button,
+  Changing,
   type Column,
   Count,
   Empty,
@@ -63,10 +64,11 @@ function topics({ topics, moreTopics }: GroupRow) {
   );
 }
 
-const columns: Column<GroupRow>[] = [
+/** The columns that Today shows too. */
+export const lagColumns: Column<GroupRow>[] = [
   { id: "name", header: "Group", sort: "ascending", cell: name },
-  { id: "behind", header: "Behind", sort: "descending", align: "end", width: 120, phone: true, cell: behind },
-  { id: "direction", header: "Direction", sort: "descending", width: 168, cell: trend },
+  { id: "behind", header: "Behind", sort: "descending", align: "end", width: 140, phone: true, cell: behind },
+  { id: "direction", header: "Direction", sort: "descending", width: 156, cell: trend },
   {
     id: "history",
     header: "Last hour",
@@ -77,14 +79,19 @@ const columns: Column<GroupRow>[] = [
   },
   {
     id: "lag",
-    header: "Unread messages",
+    header: "Unread",
     sort: "descending",
     align: "end",
-    width: 160,
-    cell: (row) => <Count value={row.lag} />,
+    width: 130,
+    cell: ({ lag }) => (
+      <Changing value={lag ?? ""}>
+        <Count value={lag} />
+      </Changing>
+    ),
   },
-  { id: "topics", header: "Topics", cell: topics },
 ];
+
+const columns = [...lagColumns, { id: "topics", header: "Topics", width: 150, cell: topics }];
 
 export function List() {
   const list = useWindow("groups", { page: (answer: GroupList) => answer.page, sort: "-behind", every: 2 });

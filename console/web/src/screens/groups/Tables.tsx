@@ -44,7 +44,7 @@ function committed({ topic, partition, committed, next }: PartitionRow) {
 
 export function Partitions({ page: { rows, total } }: { page: GroupPage["partitions"] }) {
   const [filter] = useParam("filter");
-  const width = Math.max(120, 40 + 10 * Math.max(0, ...rows.map((row) => row.end.length)));
+  const width = Math.max(120, 40 + 10 * Math.max(0, ...rows.map((row) => row.end?.length ?? 0)));
   const columns: Column<PartitionRow>[] = [
     {
       id: "partition",
@@ -55,7 +55,7 @@ export function Partitions({ page: { rows, total } }: { page: GroupPage["partiti
         </Link>
       ),
     },
-    { id: "behind", header: "Behind", align: "end", width: 120, phone: true, cell: waiting },
+    { id: "behind", header: "Behind", align: "end", width: 140, phone: true, cell: waiting },
     { id: "lag", header: "Unread messages", align: "end", width: 160, cell: (row) => <Count value={row.lag} /> },
     { id: "committed", header: "Committed", align: "end", width, cell: committed },
     { id: "end", header: "End", align: "end", width, cell: (row) => <Count value={row.end} /> },
@@ -81,7 +81,7 @@ export function Partitions({ page: { rows, total } }: { page: GroupPage["partiti
       />
       {rows.length < total && (
         <Text soft small>
-          Those that are behind come first. The filter finds the other {formatCount(total - rows.length)}.
+          Those that may be behind come first. The filter finds the other {formatCount(total - rows.length)}.
         </Text>
       )}
     </Section>

@@ -1,31 +1,25 @@
 // Today: how the cluster stands, what to do, which groups are behind, and the traffic of the last hour.
 
 import type { Finding, Traffic } from "../../api/types/shared";
-import type { Today as Answer, GroupBehind } from "../../api/types/today";
+import type { Today as Answer } from "../../api/types/today";
 import {
-  Changing,
   Chart,
-  type Column,
-  Count,
   Empty,
   Figures,
   Findings,
   formatByteRate,
   formatBytes,
   formatCount,
-  formatEstimate,
   formatPercent,
   formatRate,
   Link,
   Loaded,
-  Name,
   None,
   Notice,
   navigate,
   Page,
   Section,
   Sentence,
-  Sparkline,
   Table,
   Text,
   Time,
@@ -34,7 +28,7 @@ import {
   useIsPhone,
 } from "../../parts";
 import { toGroup } from "../groups/address";
-import { Trend } from "../groups/Trend";
+import { lagColumns } from "../groups/List";
 
 const MINUTE_MS = 60_000;
 
@@ -106,36 +100,7 @@ function Totals({ today: { topics, groups, groupsProblem, storage } }: { today: 
   );
 }
 
-const columns: Column<GroupBehind>[] = [
-  { id: "name", header: "Group", phone: true, cell: ({ id }) => <Name>{id}</Name> },
-  {
-    id: "behind",
-    header: "Behind",
-    align: "end",
-    width: 130,
-    phone: true,
-    cell: ({ seconds }) => (seconds === null ? <None label="not known yet" /> : formatEstimate(seconds)),
-  },
-  { id: "direction", header: "Direction", width: 170, cell: ({ direction }) => <Trend direction={direction} /> },
-  {
-    id: "history",
-    header: "Last hour",
-    width: 120,
-    cell: ({ history }) =>
-      history && <Sparkline topMin={60} values={history.values} label="Time behind in the last hour" />,
-  },
-  {
-    id: "messages",
-    header: "Unread",
-    align: "end",
-    width: 130,
-    cell: ({ messages }) => (
-      <Changing value={messages ?? ""}>
-        <Count value={messages} />
-      </Changing>
-    ),
-  },
-];
+const columns = lagColumns.map((column) => ({ ...column, sort: undefined }));
 
 function Behind({ today: { behind, groups, groupsBehind, groupsProblem } }: { today: Answer }) {
   const rows = behind.slice(0, useIsPhone() ? 3 : undefined);
