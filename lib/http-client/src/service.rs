@@ -87,6 +87,7 @@ pub struct Http {
     proxies: fn() -> Proxies,
     pool: Mutex<(Instant, Pool)>,
     calls: Semaphore,
+    logs_paths: bool,
 }
 
 /// A request: POST if it has a body, otherwise GET.
@@ -131,7 +132,8 @@ impl Connector {
     /// Creates a client with other proxies.
     pub fn client_with(&self, config: &HttpConfig, proxies: fn() -> Proxies) -> Result<Http> {
         let pool = Mutex::new((Instant::now(), new_pool(config, proxies())?));
-        Ok(Http { config: config.clone(), connector: self.clone(), proxies, pool, calls: Semaphore::new(CALLS_MAX) })
+        let calls = Semaphore::new(CALLS_MAX);
+        Ok(Http { config: config.clone(), connector: self.clone(), proxies, pool, calls, logs_paths: true })
     }
 
     /// Counts a call, and logs when an endpoint starts or stops failing.
@@ -192,6 +194,12 @@ impl Http {
         }
     }
 
+    /// Keeps the paths of secrets out of the log, because a config provider may have supplied them. Errors still name them.
+    #[must_use]
+    pub fn without_logged_paths(self) -> Http {
+        Http { logs_paths: false, ..self }
+    }
+
     /// Reads a secret with which the node authenticates to an endpoint.
     pub async fn secret(&self, url: &ServiceUrl, source: &SecretSource) -> Result<String, CallError> {
         let text = match source.clone() {
@@ -205,7 +213,12 @@ impl Http {
                 tokio::task::spawn_blocking(read).await.unwrap_or_else(|error| Err(error.into()))
             }
         };
-        text.map(|text| text.trim().to_owned()).map_err(|error| self.fail(url, &error))
+        text.map(|text| text.trim().to_owned()).map_err(|error| {
+            let message = format!("{url} is not usable: {error:#}");
+            let brief = format!("{url} is not usable: read its secret: {}", error.root_cause());
+            self.connector.record(&url.setting, Some(if self.logs_paths { message.clone() } else { brief }));
+            CallError::Failed(message)
+        })
     }
 
     /// Waits for a free call slot. Gives up only while the endpoint is failing: otherwise a client could provoke an

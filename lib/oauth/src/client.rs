@@ -60,7 +60,7 @@ impl Tokens {
     /// # Errors
     /// If the trust store cannot be read.
     pub fn new(config: OAuthClientConfig) -> Result<Tokens> {
-        let http = Connector::default().client(&config.http)?;
+        let http = Connector::default().client(&config.http)?.without_logged_paths();
         Ok(Tokens { config, http, turn: Mutex::default(), state: parking_lot::Mutex::default() })
     }
 

@@ -225,10 +225,8 @@ fn no_error_of_a_worker_or_a_mirror_has_a_secret() {
     };
     eventually(pending, Vec::is_empty);
     let (failures, logs) = (failures(), worker.process.output() + &lost.process.output());
-    // The log also names the topics that are created, and the shared HTTP client logs the path of a missing token.
-    let logged = logs
-        .lines()
-        .filter(|line| !line.contains(" INFO ") && !line.contains(" ottla_external::http: the access token"));
+    // The log also names the topics that are created.
+    let logged = logs.lines().filter(|line| !line.contains(" INFO "));
     let shown = errors.iter().chain(failures.values()).map(String::as_str).chain(logged);
     let leaks = Vec::from_iter(shown.filter(|text| has_secret(text)));
     assert!(leaks.is_empty(), "{}", leaks.join("\n"));
