@@ -64,7 +64,7 @@ enum Enforcement {
 pub(crate) fn types(types: &mut Types) {
     types.add::<Overview>().add::<question::Answer>().add::<rules::RulesInput>().add::<quotas::QuotasInput>();
     lists::types(types);
-    tokens::types(types);
+    types.add::<tokens::Tokens>();
 }
 
 pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {

@@ -21,6 +21,7 @@ use ottla_client::{
 };
 use ottla_harness::{OttlaBroker, ports};
 use ottla_test_console::{Console, seeds};
+use serde_json::json;
 use tokio::net::{TcpListener, TcpSocket};
 
 /// The test itself and the first console are anonymous. The other users log in on a second listener.
@@ -55,6 +56,29 @@ async fn verdicts_match_real_clients_where_resources_are_closed_by_default() {
 #[tokio::test(flavor = "multi_thread")]
 async fn verdicts_match_real_clients_where_resources_are_open_by_default() {
     Box::pin(compare(true)).await;
+}
+
+#[test]
+fn a_quota_or_a_rule_is_not_applied_after_its_preview_has_changed() {
+    let folder = tempfile::tempdir().unwrap();
+    let properties = Vec::from_iter(PROPERTIES.lines().take(2).map(str::to_owned));
+    let broker = OttlaBroker::start_configured(folder.path(), &properties).unwrap();
+    let console = Console::start(&broker.bootstrap, &[]).unwrap();
+    let quota = |rate: &str| json!({"entity": {"user": "bob"}, "limits": {"producer_byte_rate": rate}});
+    let rule = |operations: &[&str]| {
+        json!({"add": {"principal": "bob", "isDenial": false, "operations": operations, "kind": "topic",
+            "name": "orders", "isPrefix": false, "host": ""}})
+    };
+    for (route, mine, other) in [
+        ("access/quotas", quota("1 MiB/s"), quota("2 MiB/s")),
+        ("access/rules", rule(&["Read", "Write"]), rule(&["Read"])),
+    ] {
+        let seen = console.preview(route, &mine).unwrap();
+        console.apply(route, &other, &console.preview(route, &other).unwrap()).unwrap();
+        let refusal = console.apply(route, &mine, &seen).unwrap_err().to_string();
+        assert!(refusal.contains("with 409") && refusal.contains("PREVIEW_CHANGED"), "{refusal}");
+        console.apply(route, &mine, &console.preview(route, &mine).unwrap()).unwrap();
+    }
 }
 
 async fn compare(is_open: bool) {

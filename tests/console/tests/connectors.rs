@@ -136,6 +136,29 @@ fn an_action_is_applied_only_to_the_state_that_was_previewed() {
 }
 
 #[test]
+fn the_seal_of_a_preview_does_not_depend_on_a_stored_password() {
+    let (scene, key) = (Scene::start(""), "source.cluster.ssl.key.password");
+    let [first, second] = ["canary-1", "canary-2"].map(|stored| {
+        let patch = json!({key: stored}).to_string();
+        until("the password is set", || Ok((scene.call("PATCH", "config", &patch).0 == 200).then_some(()))).unwrap();
+        until("the worker has it", || Ok(scene.call("GET", "config", "").1.contains(stored).then_some(()))).unwrap();
+        scene.console.preview(&format!("{ROUTE}/config"), &json!({"values": {key: "new"}})).unwrap()["seal"].clone()
+    });
+    assert!(!first.is_null() && first == second, "{first} {second}");
+}
+
+#[test]
+fn a_dead_registry_is_named_on_today_and_on_schemas() {
+    let (folder, [port]) = (tempfile::tempdir().unwrap(), ports::free().unwrap());
+    let broker = OttlaBroker::start_configured(folder.path(), &[]).unwrap();
+    let console = Console::start(&broker.bootstrap, &[&format!("registry.url=http://127.0.0.1:{port}")]).unwrap();
+    let is_named = |today: &Value| today.to_string().contains("The schema registry does not answer.");
+    let today = until("Today names the registry", || Ok(console.get("today").ok().filter(is_named))).unwrap();
+    assert!(!today.to_string().contains("is healthy"), "{today}");
+    assert!(console.get("schemas").unwrap_err().to_string().contains("list the subjects"));
+}
+
+#[test]
 fn a_worker_that_is_frozen_or_has_lost_its_brokers_is_not_called_running() {
     let mut scene = Scene::start("");
     scene.worker.signal("STOP").unwrap();

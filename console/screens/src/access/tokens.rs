@@ -11,11 +11,10 @@ use serde::Serialize;
 use ts_rs::TS;
 
 use super::{LOOK_PAUSE, LOOKS_MAX};
-use crate::typescript::Types;
 
 /// The answer to `tokens`.
 #[derive(Debug, Serialize, TS)]
-struct Tokens {
+pub(super) struct Tokens {
     #[serde(flatten)]
     page: Page<TokenRow>,
     /// The reason why there can be none.
@@ -39,10 +38,6 @@ struct Listing {
     admin: Admin,
     tokens: Vec<DescribedToken>,
     absence: Option<&'static str>,
-}
-
-pub(super) fn types(types: &mut Types) {
-    types.add::<Tokens>();
 }
 
 pub(super) async fn list(call: &Call) -> Result<Reply, Problem> {

@@ -38,17 +38,11 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     let allowed = rights(call, Operation::Describe).await?;
     let connect = connect(call, group, name)?;
     let facts = connector_facts(name, &read(&connect, name, &ConnectCall::Status).await?);
+    let only_failed = facts.health() == Health::Failed;
+    let restart = ConnectCall::Restart { include_tasks: true, only_failed };
     let (verb, past, request, effect) = match action.input {
-        Control::Restart => {
-            let only_failed = facts.health() == Health::Failed;
-            let effect = if only_failed { ONLY_FAILED } else { "All its tasks are restarted too." };
-            (
-                "Restart",
-                "Restarted",
-                ConnectCall::Restart { include_tasks: true, only_failed },
-                format!("{effect} {AGAIN}"),
-            )
-        }
+        Control::Restart if only_failed => ("Restart", "Restarted", restart, format!("{ONLY_FAILED} {AGAIN}")),
+        Control::Restart => ("Restart", "Restarted", restart, format!("All its tasks are restarted too. {AGAIN}")),
         Control::RestartTask(id) => ("Restart", "Restarted", ConnectCall::RestartTask(id), AGAIN.to_owned()),
         Control::Pause => ("Pause", "Paused", ConnectCall::Pause, PAUSED.to_owned()),
         Control::Stop => ("Stop", "Stopped", ConnectCall::Stop, STOPPED.to_owned()),

@@ -47,8 +47,6 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     let keys = Vec::from_iter(patch.values.keys().map(String::as_str)).join(", ");
     let object = format!("{keys} of {}", phrase(name));
     let mut preview = Preview::new(call, format!("Change {object}")).consequence(Severity::Look, RESTART);
-    let replaced = Vec::from_iter(patch.values.keys().map(|key| running[key.as_str()].as_str()));
-    preview = preview.stands_on((running["connector.class"].as_str(), replaced));
     let has_secret = patch.values.keys().any(|key| is_hidden(key, &text(&running[key.as_str()]), &declared));
     if has_secret && resource.is_some() {
         preview = preview.refused(
@@ -58,7 +56,11 @@ pub(super) async fn route(call: &Call, group: &str, name: &str) -> Result<Reply,
     }
     let edits = call.cluster.part::<Edits>();
     let mut revisions = edits.turn(group, name).lock_owned().await;
-    if let Some(key) = stale_key(patch, &revisions, &Secrets::of(&running, &declared)) {
+    // The visitor gets the seal, so a hidden value in it would confirm a guess.
+    let secrets = Secrets::of(&running, &declared);
+    let replaced = Vec::from_iter(patch.values.keys().map(|key| (secrets.shown(key), revisions.get(key).copied())));
+    preview = preview.stands_on((secrets.shown("connector.class"), replaced));
+    if let Some(key) = stale_key(patch, &revisions, &secrets) {
         let reason = format!("Someone has changed {key} since you opened this form.");
         preview = preview.refused(reason, "Reload the page, and check the present settings before you edit them.");
     }
