@@ -145,12 +145,14 @@ pub(crate) fn registry_url(state: &Path, target: &Target, name: Option<&str>) ->
     Ok(keys.get("url").and_then(|urls| urls.split(',').next()).map(|url| url.trim().to_owned()))
 }
 
-/// Returns the registry and the workers that the context or `--command-config` names. Those behind tunnels are left out.
+/// Returns the registry and the workers that the context or `--command-config` names, or those of its Kafka on
+/// Kubernetes. The errors say why some of the latter could not be found or reached.
 ///
 /// # Errors
 /// If a setting is invalid.
-pub(crate) fn stored_services(target: &Target) -> Result<Services> {
-    let (Some(client), None) = (stored(target)?, target.route()?) else { return Ok(Services::default()) };
+pub(crate) fn stored_services(target: &Target) -> Result<(Services, Vec<anyhow::Error>)> {
+    let Some(mut client) = stored(target)? else { return Ok(Default::default()) };
+    let errors = target.route()?.map(|route| kubernetes::add_services(&route, &mut client)).unwrap_or_default();
     let (connects, mut properties) = (connects_in(&client), Properties::default());
     properties.set("connect", Vec::from_iter(connects.iter().map(|(name, _)| name.as_str())).join(","));
     let connects = connects.into_iter().map(|(name, keys)| (format!("connect.{name}"), keys));
@@ -159,7 +161,7 @@ pub(crate) fn stored_services(target: &Target) -> Result<Services> {
     {
         keys.iter().for_each(|(key, value)| properties.set(format!("{prefix}.{key}"), value));
     }
-    Services::read(&properties)
+    Ok((Services::read(&properties)?, errors))
 }
 
 /// Adds the next step to the error of a call, if there is a usual one. `option` is the one that takes the service's URL.

@@ -113,7 +113,7 @@ pub(crate) fn run(state: &Path, arguments: &Arguments) -> Result<()> {
 /// Prints the advice with the operator's conditions. If the brokers cannot be asked, those may say why.
 fn run_as_plugin(state: &Path, Arguments { zone_price, target, output, .. }: &Arguments) -> Result<()> {
     let kafka = plugin::kafka()?;
-    let observing = |connection| observe(connection, Ok(Services::default()), *zone_price);
+    let observing = |connection| observe(connection, services::stored_services(target), *zone_price);
     let (mut observation, outcome) = match target.connection(state, "").and_then(observing) {
         Ok(observation) => (observation, Ok(())),
         Err(error) => (unknown(format!("{error:#}")), Err(error)),
@@ -169,11 +169,13 @@ impl fmt::Display for Advice {
 /// Runs one round of the console's survey, so that both have the same findings.
 fn observe(
     (bootstrap, settings): (Vec<String>, Settings),
-    services: Result<Services>,
+    services: Result<(Services, Vec<anyhow::Error>)>,
     zone_price: Option<Price>,
 ) -> Result<Observation> {
-    let unusable = services.as_ref().err().map(|error| gap("the workers and the registry", format!("{error:#}")));
-    let cluster = ClusterSettings { services: services.unwrap_or_default(), zone_price, ..ClusterSettings::default() };
+    let (services, errors) = services.unwrap_or_else(|error| (Services::default(), vec![error]));
+    let errors = Vec::from_iter(errors.iter().map(|error| format!("{error:#}")));
+    let unusable = (!errors.is_empty()).then(|| gap("the workers or the registry", errors.join("; ")));
+    let cluster = ClusterSettings { services, zone_price, ..ClusterSettings::default() };
     clusters::runtime()?.block_on(Box::pin(async {
         let view = Cluster::observe_once(cluster, Connection { bootstrap, settings: settings.clone() }).await?;
         let mut observation =

@@ -1,6 +1,6 @@
 //! Finds the registries and the Connect workers of a Kafka on Kubernetes, and reaches them through tunnels.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use ottla_administration::rest::split_url;
 use ottla_client::Resolver;
 use ottla_config::Properties;
@@ -28,22 +28,32 @@ pub(super) fn registries(route: &Route, client: &Properties) -> Result<Known> {
     Ok(known)
 }
 
-/// Returns the KafkaConnects in the Kafka's namespace whose workers connect to it.
+/// Returns the KafkaConnects in the Kafka's namespace whose workers connect to it, unless they are scaled to zero.
 pub(super) fn connects(route: &Route) -> Result<Known> {
     let services = format!("{}-kafka-", route.kafka);
     let is_client = |one: &&Value| one["spec"]["bootstrapServers"].as_str().is_some_and(|it| it.starts_with(&services));
-    Ok(route.list(&["kafkaconnects.kafka.strimzi.io"])?.iter().filter(is_client).map(service).collect())
+    let all = route.list(&["kafkaconnects.kafka.strimzi.io"])?;
+    Ok(all.iter().filter(is_client).filter(|one| one["spec"]["replicas"] != 0).map(service).collect())
 }
 
 /// Adds the Kafka's registry and workers to the settings of a console, unless those name some. A service that cannot be
 /// reached is no error, because the console is most needed during an incident.
 pub(crate) fn add_to_console(route: &Route, client: &mut Properties) {
+    for error in add_services(route, client) {
+        print_error(&format!("note: the console cannot reach a service: {error:#}"));
+    }
+}
+
+/// Adds the Kafka's registry and workers to the settings of a client, unless those name some, and opens their tunnels.
+/// Returns the reasons why some could not be found or reached.
+pub(super) fn add_services(route: &Route, client: &mut Properties) -> Vec<anyhow::Error> {
     route.tunnels.carry_http();
-    let forwarded = |known: Result<Known>| {
-        let note = |error: &anyhow::Error| print_error(&format!("note: the console cannot reach a service: {error:#}"));
-        let mut known = known.inspect_err(note).unwrap_or_default();
-        known.retain(|(_, keys)| keys.contains("url"));
-        known.iter().filter_map(|(_, keys)| forward(route, keys).err()).for_each(|error| note(&error));
+    let mut errors = Vec::new();
+    let mut forwarded = |known: Result<Known>| {
+        let known = known.map_err(|error| errors.push(error)).unwrap_or_default();
+        let (known, lacking): (Known, Known) = known.into_iter().partition(|(_, keys)| keys.contains("url"));
+        errors.extend(lacking.iter().map(|(name, _)| anyhow!("{name} has no URL; its status says why")));
+        errors.extend(known.iter().filter_map(|(_, keys)| forward(route, keys).err()));
         known
     };
     if registry_in(client).is_empty()
@@ -60,6 +70,7 @@ pub(crate) fn add_to_console(route: &Route, client: &mut Properties) {
             client.set("connect", Vec::from_iter(workers.into_iter().map(|(name, _)| name)).join(","));
         }
     }
+    errors
 }
 
 /// Returns the keys that reach the Kafka's registry with this URL through a tunnel, or `None` if it has no such registry.

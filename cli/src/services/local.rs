@@ -49,11 +49,13 @@ pub(super) fn connects(state: &Path, target: &Target) -> Result<Known> {
     of_cluster(state, target, &view, known)
 }
 
-/// Returns the registry and the workers that the console shows for a cluster.
-pub(crate) fn services(state: &Path, view: &View, kafka: &Kafka) -> Result<Services> {
+/// Returns the registry and the workers that the console shows for a cluster, and why some cannot be asked.
+pub(crate) fn services(state: &Path, view: &View, kafka: &Kafka) -> Result<(Services, Vec<anyhow::Error>)> {
     let name = clusters::full_name(view, kafka).replace('/', "_");
     let found = ottla_console_kubernetes::local::find(state)?.into_iter().find(|one| one.name == name);
-    found.map_or(Ok(Services::default()), |one| Services::read(&one.properties))
+    let Some(found) = found else { return Ok(Default::default()) };
+    let errors = found.kubernetes.facts().unlisted_workers().map(anyhow::Error::msg).collect();
+    Ok((Services::read(&found.properties)?, errors))
 }
 
 /// Returns the view, or an empty one if nothing runs: other programs may have its ports by now.

@@ -4,6 +4,7 @@ use std::fmt::{self, Write};
 
 use ottla_vocabulary::{Offset, Timestamp};
 use serde::{Serialize, Serializer};
+use ts_rs::TS;
 
 use crate::{PartitionName, words};
 
@@ -42,23 +43,25 @@ pub struct Gap {
 }
 
 /// How a cluster or a group is doing.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
     /// The answer in one sentence.
     pub summary: String,
     /// When the report was made.
     #[serde(serialize_with = "as_text")]
+    #[ts(type = "string")]
     pub as_of: Timestamp,
     /// The findings, worst first.
     pub findings: Vec<Finding>,
 }
 
 /// One thing that deserves attention.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct Finding {
     /// Its kind, for programs.
+    #[ts(type = "string")]
     pub kind: Kind,
     /// How urgent it is.
     pub severity: Severity,
@@ -150,7 +153,7 @@ pub enum Kind {
 }
 
 /// How urgent a finding is, most urgent first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, TS)]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
     /// Clients fail or data is lost, now or soon.
@@ -164,23 +167,25 @@ pub enum Severity {
 }
 
 /// When a finding began, as far as the facts show.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 pub struct Since {
     /// The time.
     #[serde(serialize_with = "as_text")]
+    #[ts(type = "string")]
     pub at: Timestamp,
     /// What happened then, such as "when broker 2 last fetched metadata".
     pub event: String,
 }
 
 /// A statement that was read from the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct Fact {
     /// The statement.
     pub text: String,
     /// When it was read.
     #[serde(serialize_with = "as_text")]
+    #[ts(type = "string")]
     pub as_of: Timestamp,
 }
 

@@ -6,13 +6,15 @@
 pub mod change;
 
 use ottla_vocabulary::{NodeId, Timestamp};
+use serde::Serialize;
+use ts_rs::TS;
 
 use crate::cluster::{ClusterFacts, TopicSettings, inspect_cluster};
 use crate::report::{Kind, Report, Severity};
 use crate::words::{self, agreeing, bytes, count, duration, list, named, subject};
 
 /// The opening of a screen.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 pub struct Headline {
     /// The answer in one sentence.
     pub summary: String,

@@ -5,11 +5,10 @@
 //! a [`Reply`] or a [`Problem`]; one that changes something is an [`Action`]. Deliberately not here: the routes
 //! (`console/screens`), sessions (`console/program`) and the wording of findings (`console/advice`).
 //!
-//! Reading order: `route`, `problem`, `action`, `window`, `exact`, `advice`, `phrase`; then [`image`], `view`, `visitor`,
+//! Reading order: `route`, `problem`, `action`, `window`, `exact`, `phrase`; then [`image`], `view`, `visitor`,
 //! `cluster`, and below them `survey` and `history`.
 
 mod action;
-mod advice;
 mod cluster;
 mod exact;
 mod history;
@@ -26,11 +25,11 @@ mod visitor;
 mod window;
 
 pub use action::{Action, Basis, Consequence, Outcome, Preview, Refusal, Step, command};
-pub use advice::{Advice, Fact, Finding, Severity, Since};
 pub use cluster::{Cluster, ClusterSettings, Connection};
 pub use exact::{Exact, Time};
 pub use history::Series;
 pub use ottla_advice::zones::Price;
+pub use ottla_advice::{Finding, Report, Severity};
 pub use ottla_client::admin::delegation::Operations;
 pub use ottla_client::authorization::Operation;
 pub use ottla_observer::now;

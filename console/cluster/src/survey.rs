@@ -99,6 +99,7 @@ impl Survey {
         if let Some(objects) = cluster.platform().map(|platform| platform.facts()) {
             image.facts.operator = objects.operator();
             image.facts.gaps.extend(objects.gaps.first().map(|error| gap("Kubernetes", error)));
+            image.facts.gaps.extend(objects.unlisted_workers().next().map(|reason| gap("some workers", reason)));
         }
         Ok(image)
     }

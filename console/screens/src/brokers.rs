@@ -10,15 +10,16 @@ mod work;
 mod zones;
 
 use ottla_advice::brokers::{concerns_nodes, summarize_brokers, summarize_node};
+use ottla_advice::topics::Headline;
 use ottla_client::admin::configs::ResourceType;
-use ottla_console_cluster::{Advice, Call, Finding, Freshness, Operation, Problem, Refusal, Reply, Tried, Verb};
+use ottla_console_cluster::{Call, Finding, Operation, Problem, Refusal, Reply, Tried, Verb};
 use serde::Serialize;
 use ts_rs::TS;
 
 use self::nodes::{Listed, NodeRow};
 use self::work::{EventRow, MoveRow, RebalanceRow, Restart};
 use self::zones::ZoneCosts;
-use crate::topics::{Opening, settings};
+use crate::topics::settings;
 use crate::typescript::Types;
 
 /// The moves that are listed. The rest are counted.
@@ -28,7 +29,7 @@ const MOVES_MAX: usize = 100;
 #[derive(Debug, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 struct BrokerList {
-    opening: Opening,
+    opening: Headline,
     findings: Vec<Finding>,
     nodes: Vec<NodeRow>,
     /// The addresses for clients, one listener on each line; `null` if those of the nodes are meant for clients.
@@ -45,20 +46,18 @@ struct BrokerList {
     hidden: Option<Refusal>,
     /// The reason why no leaders can be elected.
     refusal: Option<Refusal>,
-    freshness: Freshness,
 }
 
 /// The answer to `brokers/<id>`.
 #[derive(Debug, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 struct BrokerPage {
-    opening: Opening,
+    opening: Headline,
     node: NodeRow,
     /// The latest events about its pod and its claims.
     events: Vec<EventRow>,
     /// The reason why no restart can be requested.
     refusal: Option<Refusal>,
-    freshness: Freshness,
 }
 
 pub(crate) fn types(types: &mut Types) {
@@ -92,8 +91,8 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
     let (allowed, move_count) = (view.cluster_operations(), moves.len());
     moves.truncate(MOVES_MAX);
     Ok(Reply::json(&BrokerList {
-        opening: summarize_brokers(&facts, &report.findings, move_count).into(),
-        findings: Advice::from(report).findings,
+        opening: summarize_brokers(&facts, &report.findings, move_count),
+        findings: report.findings,
         nodes: rows,
         listeners: call.cluster.client_listeners(),
         more_moves: move_count - moves.len(),
@@ -104,7 +103,6 @@ async fn list(call: &Call) -> Result<Reply, Problem> {
         misplaced_leaders: actions::misplaced(&view).count(),
         hidden: Refusal::of_right(allowed, Operation::Describe, "the cluster"),
         refusal: Refusal::of_right(allowed, Operation::Alter, "the cluster"),
-        freshness: view.freshness(),
     }))
 }
 
@@ -114,11 +112,10 @@ async fn page(call: &Call, id: &str) -> Result<Reply, Problem> {
     let Listed { facts, row } = nodes::one(&view, platform.as_deref(), id)?;
     let refusal = Refusal::of_right(view.cluster_operations(), Operation::Alter, "the cluster");
     Ok(Reply::json(&BrokerPage {
-        opening: summarize_node(&facts).into(),
+        opening: summarize_node(&facts),
         node: row,
         events: platform.as_deref().map(|platform| work::events(platform, facts.id)).unwrap_or_default(),
         refusal: refusal.or_else(|| actions::restart_of(platform.as_deref(), facts.id).err()),
-        freshness: view.freshness(),
     }))
 }
 

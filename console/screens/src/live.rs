@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use ottla_console_cluster::{Advice, Call, Problem, Reply, Severity, Time, Verb};
+use ottla_console_cluster::{Call, Problem, Reply, Report, Severity, Time, Verb};
 use ottla_http::Bytes;
 use serde::Serialize;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -66,7 +66,8 @@ pub(crate) fn route(call: &Call) -> Result<Reply, Problem> {
 async fn pulse(call: &Call) -> Pulse {
     match call.view().await {
         Ok(view) => {
-            let Advice { summary, severity, .. } = Box::pin(crate::today::report(call, &view)).await.into();
+            let Report { summary, findings, .. } = Box::pin(crate::today::report(call, &view)).await;
+            let severity = findings.iter().map(|one| one.severity).min().filter(|worst| *worst < Severity::Note);
             let outage = crate::today::outage(&view).map(|outage| (outage.what, Some(Severity::Unknown)));
             let (summary, severity) = outage.unwrap_or((summary, severity));
             let freshness = view.freshness();

@@ -15,22 +15,10 @@ pub(crate) mod settings;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use ottla_advice::topics::Headline;
-use ottla_console_cluster::{Call, Problem, Reply, Severity, Verb};
-use serde::Serialize;
-use ts_rs::TS;
+use ottla_console_cluster::{Call, Problem, Reply, Verb};
 
 pub(crate) use self::settings::change_settings;
 use crate::typescript::Types;
-
-/// The sentence that opens a page, and the text below it.
-#[derive(Debug, Serialize, TS)]
-pub(crate) struct Opening {
-    summary: String,
-    detail: String,
-    /// `null` if all is well.
-    severity: Option<Severity>,
-}
 
 pub(crate) fn types(types: &mut Types) {
     types.add::<list::TopicList>().add::<page::TopicPage>().add::<page::PartitionRow>();
@@ -51,11 +39,5 @@ pub(crate) async fn route(call: &Call) -> Result<Reply, Problem> {
         (Verb::Post, ["delete-records"]) => Box::pin(delete::records(call)).await,
         (Verb::Post, ["delete"]) => Box::pin(delete::topic(call)).await,
         _ => Err(call.unknown()),
-    }
-}
-
-impl From<Headline> for Opening {
-    fn from(Headline { summary, detail, severity }: Headline) -> Opening {
-        Opening { summary, detail, severity: severity.map(Severity::from) }
     }
 }

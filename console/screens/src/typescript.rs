@@ -6,7 +6,7 @@ use std::any::type_name;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_console_cluster::image::{Direction, Trouble};
-use ottla_console_cluster::{Action, Advice, Exact, Freshness, Outcome, Page, Problem, Series};
+use ottla_console_cluster::{Action, Exact, Freshness, Outcome, Page, Problem, Report, Series};
 use ts_rs::{Config, TS, TypeVisitor};
 
 const HEADER: &str = "// Generated from the Rust types. Do not edit; run\n\
@@ -35,7 +35,7 @@ impl Types {
     /// Returns the types that the page's own parts use.
     pub(crate) fn shared() -> Types {
         let mut types = Types::default();
-        types.add::<Action<()>>().add::<Outcome<()>>().add::<Page<()>>().add::<Problem>().add::<Advice>();
+        types.add::<Action<()>>().add::<Outcome<()>>().add::<Page<()>>().add::<Problem>().add::<Report>();
         types.add::<Exact>().add::<Freshness>().add::<Series>().add::<Direction>().add::<Trouble>();
         types
     }

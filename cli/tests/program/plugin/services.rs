@@ -34,6 +34,8 @@ fn a_registry_is_verified_by_its_name_and_the_console_follows_its_pod() {
     publish("schemas-registry");
     station.await_success("kubectl ottla schemas mode -n kafka | grep READWRITE");
 
+    station.run("kubectl ottla status -n kafka > status && ! grep -i registry status");
+
     let mut console = station.start("kubectl ottla console --port 0 --no-browser -n kafka");
     console.wait_for_output("The console runs", TIMEOUT).unwrap();
     let printed = console.output();
@@ -56,4 +58,7 @@ fn a_registry_is_verified_by_its_name_and_the_console_follows_its_pod() {
 
     publish("other");
     station.fails("kubectl ottla schemas mode -n kafka", "certificate not valid for name");
+    station.run("kubectl ottla status -n kafka --output json | grep service-away");
+    station.write("objects/schemaregistries-schemas", &json!({"metadata": {"name": "schemas"}}));
+    station.run("kubectl ottla status -n kafka | grep 'schemas has no URL'");
 }

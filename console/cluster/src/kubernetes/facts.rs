@@ -146,6 +146,13 @@ impl Facts {
         self.kafka.as_ref().map(|kafka| ottla_observer::conditions(&kafka.status())).unwrap_or_default()
     }
 
+    /// Returns the reasons why some workers cannot be asked. Those that are scaled to zero are stopped on purpose.
+    pub fn unlisted_workers(&self) -> impl Iterator<Item = String> {
+        let all = self.others.iter().filter(|one| Kind::WORKERS.contains(&one.kind) && one.spec()["replicas"] != 0);
+        all.filter(|one| one.status()["url"].is_null())
+            .map(|one| format!("{} has no URL; its status says why", one.name))
+    }
+
     /// Returns the change that asks the operator to restart a node once that is safe. Returns `None` if the node has no
     /// pod, and with `ottla up`, which takes no such requests.
     pub fn restart(&self, node: NodeId) -> Option<Change> {

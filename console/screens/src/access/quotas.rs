@@ -144,7 +144,7 @@ async fn with_consequences(
     let active = activity(&view);
     for (key, limit) in changes {
         let (severity, text) = inspect_quota(key, *limit, principal.as_deref().zip(rules.as_ref()), &active);
-        preview = preview.measurement(severity.into(), text);
+        preview = preview.measurement(severity, text);
     }
     Ok(admit_hidden(&view, preview))
 }

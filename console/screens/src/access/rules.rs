@@ -72,7 +72,7 @@ pub(crate) async fn change_rules<Input: Sync>(
         let [by_rules, by_activity] = crate::output(inspected).await;
         preview = preview.stands_on((&created, &deleted, Vec::from_iter(by_rules.iter().map(|(_, text)| text))));
         for (severity, text) in by_activity {
-            preview = preview.measurement(severity.into(), text);
+            preview = preview.measurement(severity, text);
         }
         preview = admit_hidden(&view, preview).consequence(Severity::Note, BASIS);
         (preview, change) = kafka_user::plan_rules(call, preview, &created, &deleted);

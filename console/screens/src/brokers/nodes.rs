@@ -50,7 +50,6 @@ enum Vote {
 struct VolumeRow {
     path: String,
     is_cordoned: bool,
-    total_bytes: Option<Exact>,
     free_bytes: Option<Exact>,
     /// The share that is in use, from 0 to 1.
     used: Option<f64>,
@@ -180,12 +179,11 @@ fn volume(view: &View, directory: &Directory) -> (Volume, VolumeRow) {
     let row = VolumeRow {
         path: facts.path.clone(),
         is_cordoned: directory.is_cordoned,
-        total_bytes: space.map(|(total, _)| total.into()),
         free_bytes: space.map(|(_, free)| free.into()),
         used: volume.used,
         replicas: (!facts.is_offline).then_some(directory.replicas),
         bytes: (!facts.is_offline).then(|| directory.bytes.into()),
-        outlook: volume.outlook().map(|(severity, text)| (severity.into(), text)),
+        outlook: volume.outlook(),
     };
     (volume, row)
 }

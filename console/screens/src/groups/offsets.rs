@@ -144,7 +144,7 @@ impl<'a> Present<'a> {
         let moved = moved.map(|one| (one.partition.clone(), Some(one.new)));
         let new: BTreeMap<_, _> = moved.chain(plan.deleted.iter().map(|name| (name.clone(), None))).collect();
         for (severity, text) in consequences(&plan.resets, plan.deleted.len()) {
-            preview = preview.consequence(severity.into(), text);
+            preview = preview.consequence(severity, text);
         }
         preview = self.check_rights(call, self.promise(preview.stands_on(&new), &new), plan).await?;
         preview = members::require_still(call, preview, self.group.as_ref()).await;

@@ -78,6 +78,7 @@ mod tests {
     use ottla_advice::Kind;
     use ottla_client::authorization::{Pattern, PatternType, Permission, ResourceType, Rule};
     use ottla_client::{NewRecord, NewTopic, Producer, ProducerSettings};
+    use ottla_console_cluster::services::Services;
     use ottla_console_cluster::{Cluster, ClusterSettings, Connection, Visitor};
     use ottla_harness::ottla_broker::OttlaBroker;
 
@@ -102,7 +103,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_visitor_who_may_read_the_status_sees_the_migration() {
+    async fn a_visitor_needs_rights_to_see_a_migration_and_the_workers() {
         let folder = tempfile::tempdir().unwrap();
         let properties = [
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -116,7 +117,10 @@ mod tests {
         let record = NewRecord { key: Some("topic/orders".into()), value, ..NewRecord::default() };
         let mut producer = Producer::connect(&connection.bootstrap, ProducerSettings::default()).await.unwrap();
         producer.send(TOPIC, &[record]).await.unwrap();
-        let cluster = Cluster::start(ClusterSettings::default(), connection.clone());
+        let [port] = ottla_harness::ports::free().unwrap();
+        let keys = [("connect", "dead".to_owned()), ("connect.dead.url", format!("http://127.0.0.1:{port}"))];
+        let services = Services::read(&keys.into_iter().collect()).unwrap();
+        let cluster = Cluster::start(ClusterSettings { services, ..ClusterSettings::default() }, connection.clone());
         let mut call = post(&cluster, "today", &serde_json::Value::Null);
         let has_alarm = |found: &Report| found.to_string().contains("topic orders: the old cluster has 2 offsets");
         Box::pin(await_report(&mut call, &connection, has_alarm)).await;
@@ -132,10 +136,17 @@ mod tests {
             operation: Operation::Describe,
             permission: Permission::Allow,
         };
-        admin.create_acls(&[only_describe]).await.unwrap();
+        admin.create_acls(std::slice::from_ref(&only_describe)).await.unwrap();
         let is_silent = |found: &Report| {
             found.findings.iter().all(|one| one.kind != Kind::Migration && !one.what.contains("migration"))
         };
         Box::pin(await_report(&mut call, &connection, is_silent)).await;
+
+        let has_workers = |found: &Report| found.findings.iter().any(|one| one.kind == Kind::ServiceAway);
+        Box::pin(await_report(&mut call, &connection, has_workers)).await;
+        let name = "kafka-cluster".into();
+        let pattern = Pattern { resource_type: ResourceType::Cluster, pattern_type: PatternType::Literal, name };
+        admin.create_acls(&[Rule { pattern, permission: Permission::Deny, ..only_describe }]).await.unwrap();
+        Box::pin(await_report(&mut call, &connection, |found| !found.to_string().contains("dead"))).await;
     }
 }

@@ -123,7 +123,7 @@ pub(super) async fn records(call: &Call) -> Result<Reply, Problem> {
     } else {
         let usage = logs::usage(call, &view, topic, PREVIEW_WAIT).await;
         let time = before.time().map(|time| format!(", all older than {}", call.zone.show(time))).unwrap_or_default();
-        draft.explain(of_loss(&loss, usage.is_compacted, &time));
+        draft.explain(of_loss(&loss, policy.get(name).is_none_or(|policy| policy.contains("compact")), &time));
         draft.measure(of_users(&usage, now()));
         draft.explain(logs::hidden_readers(&view, topic));
         draft.explain([(Severity::Look, IRREVERSIBLE.to_owned())]);
@@ -158,7 +158,7 @@ async fn begin(call: &Call, title: String, topic: &Topic, allowed: Operations) -
     let mut preview =
         logs::stand_on(preview.confirmed_by(&topic.name), &mut call.visitor.admin().await?, topic).await?;
     if !ottla_search::Masks::of_topic(&call.cluster.settings().masks, &topic.name, &[]).is_empty() {
-        preview = preview.consequence(ottla_console_cluster::Severity::Look, "An export lacks the masked fields.");
+        preview = preview.consequence(Severity::Look, "An export lacks the masked fields.");
     }
     Ok(match topic.is_internal {
         true => Draft::new(preview).invalid("Kafka keeps its own state in this topic.", "Leave the topic as it is."),

@@ -28,14 +28,14 @@ impl Draft {
 
     /// Adds consequences, and keeps the gravest first.
     pub(crate) fn explain(&mut self, consequences: impl IntoIterator<Item = Consequence>) {
-        let add = |preview: Preview, (severity, text): Consequence| preview.consequence(severity.into(), text);
+        let add = |preview: Preview, (severity, text): Consequence| preview.consequence(severity, text);
         self.preview = consequences.into_iter().fold(std::mem::take(&mut self.preview), add);
         self.preview.consequences.sort_by_key(|one| one.severity);
     }
 
     /// Adds consequences whose figures move all the time.
     pub(crate) fn measure(&mut self, consequences: impl IntoIterator<Item = Consequence>) {
-        let add = |preview: Preview, (severity, text): Consequence| preview.measurement(severity.into(), text);
+        let add = |preview: Preview, (severity, text): Consequence| preview.measurement(severity, text);
         self.preview = consequences.into_iter().fold(std::mem::take(&mut self.preview), add);
         self.explain([]);
     }

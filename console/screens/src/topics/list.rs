@@ -3,19 +3,19 @@
 use std::cmp::Reverse;
 
 use ottla_advice::Kind;
-use ottla_advice::topics::{Totals, summarize_topics};
+use ottla_advice::topics::{Headline, Totals, summarize_topics};
 use ottla_console_cluster::image::{Direction, Topic, Trouble};
 use ottla_console_cluster::{Call, Exact, Freshness, Page, Problem, Refusal, Reply, Time, View, Window};
 use serde::Serialize;
 use ts_rs::TS;
 
-use super::{Opening, ages};
+use super::ages;
 
 /// The answer to `topics`. With `internal=true` it includes the topics whose names begin with `_`.
 #[derive(Debug, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct TopicList {
-    opening: Opening,
+    opening: Headline,
     page: Page<TopicRow>,
     /// The number of topics before the filter.
     unfiltered: usize,
@@ -64,7 +64,7 @@ pub(super) async fn list(call: &Call) -> Result<Reply, Problem> {
     // Trouble in an internal topic is everybody's trouble.
     let listed: Vec<Listed<'_>> =
         all.filter(|(topic, trouble)| wants_internal || trouble.is_some() || !is_internal(topic)).collect();
-    let (opening, unfiltered) = (summarize_topics(&totals(&view, &listed)).into(), listed.len());
+    let (opening, unfiltered) = (summarize_topics(&totals(&view, &listed)), listed.len());
     let page = sorted(&view, &window, listed);
     let in_sight: Vec<&Topic> = page.rows.iter().map(|(topic, _)| *topic).collect();
     let ages = ages::of(call, &in_sight).await;

@@ -3,17 +3,17 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use ottla_advice::topics::inspect_topic;
+use ottla_advice::topics::{Headline, inspect_topic};
 use ottla_console_cluster::image::{Direction, Topic, Trouble};
 use ottla_console_cluster::{
-    Advice, Call, Exact, Finding, Freshness, Operation, Problem, Refusal, Reply, Series, Time, View, now,
+    Call, Exact, Finding, Freshness, Operation, Problem, Refusal, Reply, Series, Time, View, now,
 };
 use ottla_vocabulary::NodeId;
 use serde::Serialize;
 use ts_rs::TS;
 
 use super::logs::{self, PAGE_WAIT};
-use super::{Opening, draft};
+use super::draft;
 
 /// The readers that a page lists. The screen Groups has the rest.
 const READERS_MAX: usize = 50;
@@ -22,7 +22,7 @@ const READERS_MAX: usize = 50;
 #[derive(Debug, Serialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct TopicPage {
-    opening: Opening,
+    opening: Headline,
     findings: Vec<Finding>,
     name: String,
     id: String,
@@ -112,8 +112,8 @@ pub(super) async fn page(call: &Call, name: &str) -> Result<Reply, Problem> {
         trouble: resource.trouble().filter(|_| allowed.contains(Operation::DescribeConfigs)),
     });
     Ok(Reply::json(&TopicPage {
-        opening: headline.into(),
-        findings: Advice::from(report).findings,
+        opening: headline,
+        findings: report.findings,
         name: name.to_owned(),
         id: topic.id.to_string(),
         partitions: topic.partitions.len(),

@@ -1,12 +1,11 @@
 // Generated from the Rust types. Do not edit; run
 // OTTLA_WRITE_TYPES=1 cargo test -p ottla-console-screens --test types
-import type { Exact, Finding, Freshness, Refusal, Severity, Time } from "./shared";
-import type { Opening } from "./topics";
+import type { Exact, Finding, Headline, Refusal, Severity, Time } from "./shared";
 
 /**
  * The answer to `brokers`.
  */
-export type BrokerList = { opening: Opening, findings: Array<Finding>, nodes: Array<NodeRow>,
+export type BrokerList = { opening: Headline, findings: Array<Finding>, nodes: Array<NodeRow>,
 /**
  * The addresses for clients, one listener on each line; `null` if those of the nodes are meant for clients.
  */
@@ -26,7 +25,7 @@ hidden: Refusal | null,
 /**
  * The reason why no leaders can be elected.
  */
-refusal: Refusal | null, freshness: Freshness, };
+refusal: Refusal | null, };
 
 /**
  * The answer to `brokers/<id>/memory`.
@@ -40,7 +39,7 @@ parts: Array<MemoryRow>, };
 /**
  * The answer to `brokers/<id>`.
  */
-export type BrokerPage = { opening: Opening, node: NodeRow,
+export type BrokerPage = { opening: Headline, node: NodeRow,
 /**
  * The latest events about its pod and its claims.
  */
@@ -48,7 +47,7 @@ events: Array<EventRow>,
 /**
  * The reason why no restart can be requested.
  */
-refusal: Refusal | null, freshness: Freshness, };
+refusal: Refusal | null, };
 
 export type EventRow = { at: Time, isWarning: boolean, reason: string, message: string, };
 
@@ -118,7 +117,7 @@ text: string, since: Time | null, };
  */
 export type RestartInput = { node: number, };
 
-export type VolumeRow = { path: string, isCordoned: boolean, totalBytes: Exact | null, freeBytes: Exact | null,
+export type VolumeRow = { path: string, isCordoned: boolean, freeBytes: Exact | null,
 /**
  * The share that is in use, from 0 to 1.
  */

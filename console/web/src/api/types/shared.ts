@@ -27,27 +27,6 @@ basis?: Basis,
 seal?: string, };
 
 /**
- * The sentence that opens a screen, and the findings behind it.
- */
-export type Advice = {
-/**
- * The sentence.
- */
-summary: string,
-/**
- * The worst severity; `null` if all is well or there are only notes.
- */
-severity: Severity | null,
-/**
- * The time of the report.
- */
-asOf: Time,
-/**
- * The findings, worst first.
- */
-findings: Array<Finding>, };
-
-/**
  * The time and the offsets that a preview has worked out. The page returns them, so that exactly these are applied.
  */
 export type Basis = { at: Exact,
@@ -88,36 +67,36 @@ export type Fact = {
  */
 text: string,
 /**
- * The time at which it was read.
+ * When it was read.
  */
-asOf: Time, };
+asOf: string, };
 
 /**
  * One thing that deserves attention.
  */
 export type Finding = {
 /**
- * Its kind, such as `no-leader`.
+ * Its kind, for programs.
  */
 kind: string,
 /**
- * Its urgency.
+ * How urgent it is.
  */
 severity: Severity,
 /**
- * The matter, in one sentence.
+ * What is the matter, in one sentence.
  */
 what: string,
 /**
- * Its beginning, if the facts show it.
+ * Since when; `None` if the facts do not show it.
  */
 since: Since | null,
 /**
- * The cause, or why it matters.
+ * Why it is so, or why it matters.
  */
 why: string,
 /**
- * The next step. Commands stand between backticks.
+ * What to do.
  */
 remedy: string,
 /**
@@ -125,7 +104,7 @@ remedy: string,
  */
 facts: Array<Fact>,
 /**
- * The number of further facts.
+ * The number of further facts that are not listed.
  */
 moreFacts: number, };
 
@@ -141,6 +120,23 @@ asOf: Time,
  * The reason why there are no newer ones. If it is set, the figures are stale.
  */
 problem: Problem | null, };
+
+/**
+ * The opening of a screen.
+ */
+export type Headline = {
+/**
+ * The answer in one sentence.
+ */
+summary: string,
+/**
+ * One or two sentences that add to it.
+ */
+detail: string,
+/**
+ * The urgency; `None` if all is well.
+ */
+severity: Severity | null, };
 
 /**
  * The response to both steps.
@@ -256,6 +252,23 @@ reason: string,
 remedy: string, };
 
 /**
+ * How a cluster or a group is doing.
+ */
+export type Report = {
+/**
+ * The answer in one sentence.
+ */
+summary: string,
+/**
+ * When the report was made.
+ */
+asOf: string,
+/**
+ * The findings, worst first.
+ */
+findings: Array<Finding>, };
+
+/**
  * A reference from a schema to a version of a subject.
  */
 export type SchemaReference = {
@@ -290,20 +303,20 @@ stepSeconds: number,
 values: Array<number | null>, };
 
 /**
- * Urgency, most urgent first.
+ * How urgent a finding is, most urgent first.
  */
 export type Severity = "act-now" | "look" | "unknown" | "note";
 
 /**
- * The beginning of a finding.
+ * When a finding began, as far as the facts show.
  */
 export type Since = {
 /**
  * The time.
  */
-at: Time,
+at: string,
 /**
- * The event, such as "when node 2 last fetched metadata".
+ * What happened then, such as "when broker 2 last fetched metadata".
  */
 event: string, };
 

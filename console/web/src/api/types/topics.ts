@@ -1,6 +1,6 @@
 // Generated from the Rust types. Do not edit; run
 // OTTLA_WRITE_TYPES=1 cargo test -p ottla-console-screens --test types
-import type { Direction, Exact, Finding, Freshness, Page, Refusal, Series, Severity, Time, Trouble } from "./shared";
+import type { Direction, Exact, Finding, Freshness, Headline, Page, Refusal, Series, Time, Trouble } from "./shared";
 
 /**
  * The input of `topics/create`.
@@ -37,15 +37,6 @@ export type GrowInput = { topic: string,
  * The new number of partitions, as the text of the form's field.
  */
 partitions: string, };
-
-/**
- * The sentence that opens a page, and the text below it.
- */
-export type Opening = { summary: string, detail: string,
-/**
- * `null` if all is well.
- */
-severity: Severity | null, };
 
 /**
  * A row of `topics/<name>/partitions`.
@@ -87,7 +78,7 @@ export type SlowestReader = { group: string, secondsBehind: number | null, direc
 /**
  * The answer to `topics`. With `internal=true` it includes the topics whose names begin with `_`.
  */
-export type TopicList = { opening: Opening, page: Page<TopicRow>,
+export type TopicList = { opening: Headline, page: Page<TopicRow>,
 /**
  * The number of topics before the filter.
  */
@@ -108,7 +99,7 @@ createRefusal: Refusal | null, freshness: Freshness, };
 /**
  * The answer to `topics/<name>`.
  */
-export type TopicPage = { opening: Opening, findings: Array<Finding>, name: string, id: string, partitions: number, troubledPartitions: number, replicationFactor: number,
+export type TopicPage = { opening: Headline, findings: Array<Finding>, name: string, id: string, partitions: number, troubledPartitions: number, replicationFactor: number,
 /**
  * The offsets between the starts and the ends of its logs.
  */

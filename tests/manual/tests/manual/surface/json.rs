@@ -159,6 +159,7 @@ fn add_serialized(list: &mut List) {
             head.lines().filter(|line| line.starts_with("#[serde")).for_each(|line| list.fact(&name, line));
             let members = body.split_inclusive(",\n").take_while(|member| !member.starts_with('}'));
             for member in members.filter(|member| !member.contains("(skip)")) {
+                let member = member.replace("#[ts(type = \"string\")]", "");
                 let words = member.split_whitespace().filter(|word| *word != "pub" && !word.starts_with("pub("));
                 list.fact(&name, Vec::from_iter(words).join(" ").trim_end_matches(','));
             }
