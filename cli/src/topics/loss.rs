@@ -15,7 +15,7 @@ use ottla_client::{Admin, Topic};
 use ottla_observer::loss::{of_cuts, shortened};
 use ottla_observer::now;
 use ottla_text::time::Zone;
-use ottla_vocabulary::{Offset, TopicId};
+use ottla_vocabulary::{NodeId, Offset, TopicId};
 use serde_json::{Value, json};
 
 use super::named;
@@ -37,7 +37,7 @@ pub(crate) struct Preview {
 /// The committed offsets of all groups, which are read once for all topics.
 struct Readers(Option<BTreeMap<String, Offsets>>);
 
-/// Returns the previews of the topics whose retention a change shortens: a change of one topic, or of all brokers' defaults.
+/// Returns the previews of the topics whose retention a change shortens: a change of one topic, or of the brokers' defaults.
 pub(crate) async fn of_settings(
     admin: &mut Admin,
     (kind, name): (ResourceType, &str),
@@ -50,21 +50,35 @@ pub(crate) async fn of_settings(
         ResourceType::Topic if values.keys().any(is_decisive) => {
             (named(admin, &[name]).await?, values, Origin::Dynamic(kind))
         }
-        ResourceType::Broker if name.is_empty() && !defaults.is_empty() => {
-            (admin.topics().await?, &defaults, Origin::ClusterDefault)
+        ResourceType::Broker if !defaults.is_empty() => {
+            let level = if name.is_empty() { Origin::ClusterDefault } else { Origin::Dynamic(kind) };
+            (admin.topics().await?, &defaults, level)
         }
         _ => return Ok(Vec::new()),
     };
+    let broker = name.parse().ok().filter(|_| kind == ResourceType::Broker).map(NodeId);
+    // Any broker may describe a topic, so the values of the one that changes are laid over the answer.
+    let own = if broker.is_some() { own_defaults(admin, name).await? } else { Values::new() };
+    let values = Values::from_iter(own.clone().into_iter().chain(values.clone()));
     let (readers, mut previews) = (Readers::read(admin).await, Vec::new());
     for topic in topics {
+        let held = (0..).zip(&topic.partitions).filter(|(_, one)| broker.is_none_or(|id| one.replicas.contains(&id)));
+        let numbers: Vec<i32> = held.map(|(number, _)| number).collect();
+        if numbers.is_empty() {
+            continue;
+        }
         let configs = admin.config(ResourceType::Topic, &topic.name).await;
         let configs = configs.with_context(|| format!("cannot read the retention of topic {}", topic.name))?;
-        let after = admin.values_after(&configs, values, level).await;
-        let (before, after) = (Retention::of(&values_of(&configs)), after.as_ref().map(Retention::of));
+        let before = admin.values_after(&configs, &own, level).await.unwrap_or_else(|| values_of(&configs));
+        let after = admin.values_after(&configs, &values, level).await;
+        let (before, after) = (Retention::of(&before), after.as_ref().map(Retention::of));
         let (mut cuts, mut loss) = (Cuts::new(), None);
         if let Some(limits) = shortened(before, after) {
-            let numbers = Vec::from_iter(0..topic.partitions.len() as i32);
             cuts = admin.retention_cuts(&topic.name, &numbers, limits, now()).await.unwrap_or_default();
+            // A follower cuts only its own copy, and clients lose those records only if it becomes the leader.
+            for (number, cut) in &mut cuts {
+                cut.is_bound |= broker.is_some_and(|id| topic.partitions[*number as usize].leader != id);
+            }
             loss = Some(readers.loss(&topic.name, &cuts, numbers.len()));
         }
         let consequences = of_retention(before, after, loss.as_ref());
@@ -73,6 +87,14 @@ pub(crate) async fn of_settings(
         }
     }
     Ok(previews)
+}
+
+/// Returns the values that are set on one broker alone, under the topics' keys.
+async fn own_defaults(admin: &mut Admin, broker: &str) -> Result<Values> {
+    let configs = admin.config(ResourceType::Broker, broker).await;
+    let configs = configs.with_context(|| format!("cannot read the retention of broker {broker}"))?;
+    let own = |key: &str| configs.get(key).filter(|one| one.origin == Origin::Dynamic(ResourceType::Broker));
+    Ok(KEYS.iter().map(|(key, default)| ((*key).to_owned(), own(default).and_then(|one| one.value.clone()))).collect())
 }
 
 /// Asks a person to confirm a change of settings that may delete records, and again if more would go by the time of the answer.
@@ -117,7 +139,8 @@ pub(super) async fn of_deletion(admin: &mut Admin, name: &str, numbers: &[i32], 
     let readers = Readers::read(admin).await;
     let time = before.time().map(|time| format!(", all older than {}", Zone::default().show(time)));
     let loss = readers.loss(name, &cuts, numbers.len());
-    let consequences = of_loss(&loss, policy.contains("compact"), &time.unwrap_or_default());
+    let may_be_compacted = policy.is_empty() || policy.contains("compact");
+    let consequences = of_loss(&loss, may_be_compacted, &time.unwrap_or_default());
     Ok(readers.preview(topic, cuts, consequences))
 }
 

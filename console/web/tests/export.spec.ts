@@ -77,8 +77,12 @@ test("the dialog that deletes a topic says why its export failed", async ({ star
     await page.getByRole("button", { name: "Delete topic" }).click();
     const first = page.getByRole("button", { name: "Export the messages first" });
     await expect(first).toBeVisible();
+    await page.getByLabel("Type lame to confirm").fill("lame");
+    const remove = journey.dialog.getByRole("button", { name: "Delete topic" });
+    await expect(remove).toBeEnabled();
     cluster.killNode(2);
     await first.click();
     await expect(journey.dialog.getByRole("alert")).toContainText(/Could not read partition \d of topic lame/);
+    await expect(remove).toBeDisabled();
   });
 });

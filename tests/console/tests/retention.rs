@@ -1,13 +1,16 @@
 //! Compares the previews of retention and deletion with the records that a broker then deletes.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::io::Write;
+use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use ottla_client::{Admin, Edge, NewRecord, NewTopic, OffsetQuery, Producer, ProducerSettings, Settings};
+use ottla_harness::apache_kafka::{ApacheKafka, Setup};
 use ottla_harness::ottla_broker::OttlaBroker;
 use ottla_test_console::{Console, ottla, seeds};
 use ottla_vocabulary::Timestamp;
@@ -38,12 +41,25 @@ struct World {
     console: Console,
     admin: Admin,
     producer: Producer,
-    broker: OttlaBroker,
+    bootstrap: String,
+    _broker: Box<dyn Any>,
     _folder: TempDir,
 }
 
 impl World {
     async fn start(further: &[&str]) -> Result<World> {
+        World::around(further, |folder, properties| {
+            let broker = OttlaBroker::start_configured(folder, &properties)?;
+            Ok((broker.bootstrap.clone(), broker))
+        })
+        .await
+    }
+
+    /// `start` returns a broker's address, and the broker.
+    async fn around<Broker: Any>(
+        further: &[&str],
+        start: impl FnOnce(&Path, Vec<String>) -> Result<(String, Broker)>,
+    ) -> Result<World> {
         let folder = tempfile::tempdir()?;
         let hours = format!("log.retention.hours={DEFAULT_HOURS}");
         let properties = [
@@ -53,13 +69,14 @@ impl World {
             &hours,
         ];
         let properties = Vec::from_iter(properties.iter().chain(further).map(|line| (*line).to_owned()));
-        let broker = OttlaBroker::start_configured(folder.path(), &properties)?;
-        let bootstrap = [broker.bootstrap.clone()];
+        let (address, broker) = start(folder.path(), properties)?;
+        let bootstrap = [address.clone()];
         Ok(World {
-            console: Console::start(&broker.bootstrap, &[])?,
+            console: Console::start(&address, &[])?,
             admin: Admin::connect(&bootstrap, Settings::default()).await?,
             producer: Producer::connect(&bootstrap, ProducerSettings::default()).await?,
-            broker,
+            bootstrap: address,
+            _broker: Box::new(broker),
             _folder: folder,
         })
     }
@@ -116,14 +133,14 @@ impl World {
     }
 
     fn run(&self, line: &str) -> Result<String> {
-        let output = ottla(&self.broker.bootstrap)?.args(line.split(' ')).output()?;
+        let output = ottla(&self.bootstrap)?.args(line.split(' ')).output()?;
         ensure!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
         Ok(String::from_utf8(output.stdout)?)
     }
 
     /// Runs a line of the shell on a terminal, types an answer, and returns what the terminal shows.
     fn answer(&self, line: &str, answer: &str) -> Result<String> {
-        let ottla = ottla(&self.broker.bootstrap)?;
+        let ottla = ottla(&self.bootstrap)?;
         let mut script = std::process::Command::new("script");
         script.args(["-qec", &format!("{} {line}", ottla.get_program().display()), "/dev/null"]);
         script.envs(ottla.get_envs().filter_map(|(key, value)| Some((key, value?))));
@@ -213,6 +230,27 @@ async fn a_shorter_retention_deletes_what_its_preview_said() -> Result<()> {
         }
     }
     assert!(5 <= with_loss && 3 <= with_rest, "too few seeds lose records now ({with_loss}) or later ({with_rest})");
+    Ok(())
+}
+
+#[tokio::test]
+async fn apache_kafka_deletes_no_more_than_the_bound() -> Result<()> {
+    let mut world = World::around(&[], |folder, properties| {
+        let kafka = ApacheKafka::start(folder, &Setup { properties, ..Setup::default() })?;
+        Ok((kafka.bootstrap.clone(), kafka))
+    })
+    .await?;
+    let (mut cases, mut all_gone) = (Vec::new(), 0);
+    for seed in seeds(5) {
+        cases.push(play(&mut world, seed).await?);
+    }
+    world.await_check("marker").await?;
+    for Case { topic, partitions, said: [said, _], .. } in &cases {
+        let gone = world.deleted(topic, *partitions).await?;
+        assert!(gone <= figure(said, "Deletes at most"), "{topic}: {gone} are gone: {said}");
+        all_gone += gone;
+    }
+    assert!(0 < all_gone, "no seed loses records");
     Ok(())
 }
 
@@ -327,11 +365,14 @@ async fn the_command_line_asks_only_on_a_terminal() -> Result<()> {
 
     world.run("configs alter --topic orders --delete-config retention.ms")?;
     world.await_check("second-marker").await?;
-    let printed = world.run("configs alter --broker-defaults --add-config log.retention.ms=1h --dry-run")?;
-    assert!(printed.contains("topic orders:") && printed.contains("Deletes 3 messages"), "{printed}");
-    assert!(!printed.contains("marker"), "{printed}");
+    let leader = world.admin.topic("orders").await?.context("the topic exists")?.partitions[0].leader;
+    for brokers in ["--broker-defaults", &format!("--broker {leader}")] {
+        let printed = world.run(&format!("configs alter {brokers} --add-config log.retention.ms=1h --dry-run"))?;
+        assert!(printed.contains("topic orders:") && printed.contains("Deletes 3 messages"), "{printed}");
+        assert!(!printed.contains("marker"), "{printed}");
+    }
     let script = "script configs --alter --entity-type topics --entity-name orders --add-config retention.ms=1";
-    let shown = world.answer(&format!("{script} --bootstrap-server {}", world.broker.bootstrap), "n")?;
+    let shown = world.answer(&format!("{script} --bootstrap-server {}", world.bootstrap), "n")?;
     assert!(shown.contains("Completed updating config") && !shown.contains("[y/N]"), "{shown}");
     Ok(())
 }

@@ -27,6 +27,8 @@ export interface ActionDialogProps<Details> {
   input: unknown;
   /** Makes the button red, and keeps Enter from pressing it. A preview that asks for a confirmation does so too. */
   danger?: boolean;
+  /** Keeps the button disabled, although the preview allows the change. */
+  isHeld?: boolean;
   wide?: boolean;
   /** The fields. As a function, it gets `errorOf(field)`, whose result belongs in that field's `error`. */
   children?: ReactNode | ((errorOf: (field: string) => string | undefined) => ReactNode);
@@ -64,7 +66,8 @@ export function ActionDialog<Details = null>(props: ActionDialogProps<Details>) 
   const preview = outcome?.preview;
   const danger = props.danger || Boolean(preview?.confirmation);
   const isCurrent = wanted === settled && !query.isPlaceholderData;
-  const isReady = isCurrent && preview && !preview.refusal && (preview.confirmation ?? confirmation) === confirmation;
+  const isConfirmed = (preview?.confirmation ?? confirmation) === confirmation;
+  const isReady = isCurrent && preview && !preview.refusal && isConfirmed && !props.isHeld;
   const problem = failed?.input === wanted ? failed.problem : wanted === "null" ? undefined : query.error?.problem;
 
   const apply = async () => {
@@ -72,7 +75,13 @@ export function ActionDialog<Details = null>(props: ActionDialogProps<Details>) 
     setIsApplying(true);
     const basis = preview?.basis;
     try {
-      const done = await post<Outcome<Details>>(path, { step: "apply", input, confirmation, basis, seal: outcome?.seal });
+      const done = await post<Outcome<Details>>(path, {
+        step: "apply",
+        input,
+        confirmation,
+        basis,
+        seal: outcome?.seal,
+      });
       onClose();
       onDone?.(done);
       announce(done.done);

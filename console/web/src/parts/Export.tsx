@@ -14,7 +14,7 @@ const BROKEN = { tried: "Could not export all messages.", remedy: "No file was s
 
 /** Closing the component cancels an export that has not begun. The end of one that has begun is then announced. */
 export function useExport(params: Params) {
-  const [busy, setBusy] = useState(false);
+  const [phase, setPhase] = useState<"busy" | "failed" | "complete">();
   const [status, setStatus] = useState<ReactNode>();
   const onClose = useRef(() => {});
   useEffect(() => () => onClose.current(), []);
@@ -26,7 +26,7 @@ export function useExport(params: Params) {
       if (last) report = announce;
       else request.abort();
     };
-    setBusy(true);
+    setPhase("busy");
     setStatus(undefined);
     try {
       for await (const lines of postLines<ExportProgress>(apiUrl(PATH, { ...params, ticket }), {}, request.signal)) {
@@ -42,9 +42,9 @@ export function useExport(params: Params) {
     } catch (error) {
       report(<Problem error={error} />);
     }
-    setBusy(false);
+    setPhase(last?.isComplete ? "complete" : "failed");
   };
-  return { start, busy, status };
+  return { start, busy: phase === "busy", hasFailed: phase === "failed", status };
 }
 
 function Complete({ exported, undecoded }: ExportProgress) {

@@ -116,13 +116,19 @@ impl Cut {
 }
 
 /// Returns true if the cuts of an earlier preview of a retention still describe it: no record goes now that they did not
-/// announce, and the loss has at most doubled. Demanding equal cuts would make a busy topic impossible to change.
+/// announce, and the losses now and within [`SOON`] have at most doubled. The second matters because the brokers' next check
+/// may be that far away. Demanding equal cuts would make a busy topic impossible to change.
 pub fn still_describe(earlier: &Cuts, present: &Cuts) -> bool {
-    let total = |cuts: &Cuts| cuts.values().map(|cut| u128::from(cut.offsets())).sum::<u128>();
+    let is_similar = |first_kept: fn(&Cut) -> i64| {
+        let total = |cuts: &Cuts| cuts.values().map(|cut| i128::from(first_kept(cut)) - i128::from(cut.start)).sum();
+        let (was, is): (i128, i128) = (total(earlier), total(present));
+        is <= 2 * was
+    };
     let is_announced = |(was, is): (&Cut, &Cut)| is.offsets() == 0 || is.kept <= was.soon || was.is_open();
     earlier.keys().eq(present.keys())
         && earlier.values().zip(present.values()).all(is_announced)
-        && total(present) <= 2 * total(earlier)
+        && is_similar(|cut| cut.kept)
+        && is_similar(|cut| cut.soon)
 }
 
 /// Returns the values of a configuration.
@@ -133,7 +139,7 @@ pub fn values_of(configs: &BTreeMap<String, Config>) -> BTreeMap<String, String>
 impl Admin {
     /// Returns the values of a topic's configuration after a change, or `None` if it would inherit one of the [`KEYS`] that
     /// cannot be read. The changes have the topic's keys, and `None` removes a value. They are made at `level`: on the topic,
-    /// or as [`Origin::ClusterDefault`].
+    /// on a broker, or as [`Origin::ClusterDefault`].
     pub async fn values_after(
         &mut self,
         configs: &BTreeMap<String, Config>,
@@ -374,6 +380,8 @@ mod tests {
         assert!(!still_describe(&cuts(10, 1000, 1000), &cuts(1000, 1000, 1000)));
         assert!(still_describe(&cuts(900, 1000, 1000), &cuts(1100, 1200, 1200)));
         assert!(!still_describe(&cuts(0, 0, 0), &cuts(5, 5, 5)));
+        assert!(!still_describe(&cuts(0, 0, 1000), &cuts(0, 1000, 1000)));
+        assert!(!still_describe(&cuts(10, 10, 1000), &cuts(10, 900, 1000)));
         assert!(!still_describe(&Cuts::new(), &cuts(0, 0, 5)));
     }
 }

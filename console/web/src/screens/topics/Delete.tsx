@@ -18,7 +18,7 @@ export function DeleteTopic({ topic, onClose }: Props) {
       label="Delete topic"
       path="topics/delete"
       input={input}
-      details={() => <Export topic={topic} />}
+      {...useExportFirst(topic)}
       onDone={() => navigate(to("topics"), { replace: true })}
       onClose={onClose}
     />
@@ -44,7 +44,7 @@ export function DeleteMessages({ topic, onClose }: Props) {
       label="Delete messages"
       path="topics/delete-records"
       input={Object.values(range).every(Boolean) ? input : null}
-      details={() => <Export topic={topic} />}
+      {...useExportFirst(topic)}
       onClose={onClose}
     >
       {(errorOf) => (
@@ -84,10 +84,10 @@ export function DeleteMessages({ topic, onClose }: Props) {
   );
 }
 
-function Export({ topic }: { topic: TopicPage }) {
-  const { start, busy, status } = useExport({ q: topic.name, as: "jsonl" });
-  if (topic.messages === "0") return null;
-  return (
+/** Once an export has begun, nothing can be deleted until it is complete. */
+function useExportFirst(topic: TopicPage) {
+  const { start, busy, hasFailed, status } = useExport({ q: topic.name, as: "jsonl" });
+  const offer = (
     <>
       <Text>
         <Button kind="quiet" busy={busy} onClick={start}>
@@ -95,6 +95,8 @@ function Export({ topic }: { topic: TopicPage }) {
         </Button>
       </Text>
       {status}
+      {hasFailed && <Text soft>To delete without an export, close this dialog and open it again.</Text>}
     </>
   );
+  return { isHeld: busy || hasFailed, details: () => (status || topic.messages !== "0") && offer };
 }

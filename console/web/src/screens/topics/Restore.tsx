@@ -21,40 +21,30 @@ import {
 } from "../../parts";
 
 export function Restore({ topic, onClose }: { topic: DeletedRow; onClose: () => void }) {
-  const [name, setName] = useState(topic.name);
-  const [skipsGroups, setSkipsGroups] = useState(false);
-  const [includesOpenTransactions, setIncludesOpenTransactions] = useState(false);
-  const [keepsExpiredRecords, setKeepsExpiredRecords] = useState(false);
-  const [acceptedLosses, setAcceptedLosses] = useState<string | null>(null);
-  const input: RestoreInput = {
+  const [input, setInput] = useState<RestoreInput>({
     id: topic.id,
-    name,
-    skipsGroups,
-    includesOpenTransactions,
-    keepsExpiredRecords,
-    acceptedLosses,
-  };
+    name: topic.name,
+    skipsGroups: false,
+    includesOpenTransactions: false,
+    keepsExpiredRecords: false,
+    acceptedLosses: null,
+  });
+  const set = (changes: Partial<RestoreInput>) => setInput({ ...input, ...changes });
+  const rename = (name: string) => set({ name });
+  const flag = (key: "skipsGroups" | "includesOpenTransactions" | "keepsExpiredRecords", label: string) => (
+    <Checkbox label={label} checked={input[key]} onChange={(isOn) => set({ [key]: isOn })} />
+  );
   const choices = ({ losses, hasOpenTransactions, hasExpiredRecords }: RestoreDetails) => (
     <>
-      {(hasOpenTransactions || includesOpenTransactions) && (
-        <Checkbox
-          label="Treat open transactions as committed"
-          checked={includesOpenTransactions}
-          onChange={setIncludesOpenTransactions}
-        />
-      )}
-      {(hasExpiredRecords || keepsExpiredRecords) && (
-        <Checkbox
-          label="Keep all messages, with unlimited retention"
-          checked={keepsExpiredRecords}
-          onChange={setKeepsExpiredRecords}
-        />
-      )}
+      {(hasOpenTransactions || input.includesOpenTransactions) &&
+        flag("includesOpenTransactions", "Treat open transactions as committed")}
+      {(hasExpiredRecords || input.keepsExpiredRecords) &&
+        flag("keepsExpiredRecords", "Keep all messages, with unlimited retention")}
       {losses && (
         <Checkbox
           label="Accept these losses"
-          checked={acceptedLosses === losses}
-          onChange={(isAccepted) => setAcceptedLosses(isAccepted ? losses : null)}
+          checked={input.acceptedLosses === losses}
+          onChange={(isAccepted) => set({ acceptedLosses: isAccepted ? losses : null })}
         />
       )}
     </>
@@ -65,14 +55,14 @@ export function Restore({ topic, onClose }: { topic: DeletedRow; onClose: () => 
       title={`Restore topic ${topic.name}`}
       label="Restore topic"
       path="trash/restore"
-      input={name.trim() ? input : null}
+      input={input.name.trim() ? input : null}
       details={choices}
       onClose={onClose}
     >
       {(errorOf) => (
         <>
-          <TextField mono autoFocus label="Restore as" value={name} onChange={setName} error={errorOf("name")} />
-          <Checkbox label="Leave the groups' offsets out" checked={skipsGroups} onChange={setSkipsGroups} />
+          <TextField mono autoFocus label="Restore as" value={input.name} onChange={rename} error={errorOf("name")} />
+          {flag("skipsGroups", "Leave the groups' offsets out")}
         </>
       )}
     </ActionDialog>
