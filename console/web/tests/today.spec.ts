@@ -170,11 +170,11 @@ test("Today holds what the broker grants a visitor, and no more", async ({ start
   const own = {
     topics: 1,
     groups: 1,
-    behind: [{ id: "billing", messages: "2", history: null }],
+    behind: [{ id: "billing", lag: "2", history: null }],
     traffic: { read: null },
   };
   const narrow = await today();
-  expect(narrow).toMatchObject({ ...own, storage: null, advice: { severity: null } });
+  expect(narrow).toMatchObject({ ...own, storage: null, advice: { findings: [{ severity: "note" }] } });
   expect(JSON.stringify(narrow.advice)).toContain("This leaves out the metadata quorum");
   // Now the broker lists all groups for her, but still shows her the offsets of only one.
   await right("add", "--whole-cluster");
