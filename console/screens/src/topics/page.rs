@@ -12,8 +12,8 @@ use ottla_vocabulary::NodeId;
 use serde::Serialize;
 use ts_rs::TS;
 
-use super::logs::{self, PAGE_WAIT};
 use super::draft;
+use super::logs::{self, PAGE_WAIT};
 
 /// The readers that a page lists. The screen Groups has the rest.
 const READERS_MAX: usize = 50;

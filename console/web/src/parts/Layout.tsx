@@ -86,8 +86,8 @@ export function Row({ gap = 8, align = "center", spread, children }: RowProps) {
   return <div className={`row gap-${gap} align-${align}${spread ? " spread" : ""}`}>{children}</div>;
 }
 
-/** Two columns: equal, or 3:2 with `wide="first"`. One column where there is no room. */
-export function Columns({ wide, children }: { wide?: "first" | "last"; children: ReactNode }) {
+/** Two columns: equal, or 2:3 with `wide="last"`. One column where there is no room. */
+export function Columns({ wide, children }: { wide?: "last"; children: ReactNode }) {
   return (
     <div className="columns" data-wide={wide}>
       {children}

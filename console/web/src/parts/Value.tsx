@@ -1,6 +1,6 @@
 // Single values in running text, cells and lists: names, exact numbers, times, and a value before and after.
 
-import { type ReactNode, useEffect, useRef, useState, useSyncExternalStore } from "react";
+import { type ReactNode, useSyncExternalStore } from "react";
 import { digitGroups, formatAgo, formatTime, type Instant, type Numeric, type TimeStyle } from "../format";
 import { useZone } from "../preferences";
 import { Icon } from "./Icon";
@@ -68,20 +68,6 @@ export function Ago({ at }: { at: Instant | null | undefined }) {
       {text}
     </span>
   );
-}
-
-/** A live figure. It is underlined for a second when `value` changes; `children` default to the value. */
-export function Changing({ value, children }: { value: Numeric; children?: ReactNode }) {
-  const first = useRef(value);
-  const [isNew, setIsNew] = useState(false);
-  useEffect(() => {
-    if (first.current === value) return;
-    first.current = value;
-    setIsNew(true);
-    const timer = setTimeout(() => setIsNew(false), 1000);
-    return () => clearTimeout(timer);
-  }, [value]);
-  return <span className={isNew ? "changing changed" : "changing"}>{children ?? String(value)}</span>;
 }
 
 /** A value before and after a change. */

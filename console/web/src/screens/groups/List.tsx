@@ -3,7 +3,6 @@
 import type { GroupList, GroupRow } from "../../api/types/groups";
 import {
   Button,
-  Changing,
   type Column,
   Count,
   Empty,
@@ -83,11 +82,7 @@ export const lagColumns: Column<GroupRow>[] = [
     sort: "descending",
     align: "end",
     width: 130,
-    cell: ({ lag }) => (
-      <Changing value={lag ?? ""}>
-        <Count value={lag} />
-      </Changing>
-    ),
+    cell: ({ lag }) => <Count value={lag} />,
   },
 ];
 

@@ -75,9 +75,8 @@ export function Partitions({ topic }: { topic: TopicPage }) {
     <>
       <Row spread>
         <Text soft>
-          {troubled === 0
-            ? "Every partition has a leader and all its replicas."
-            : `A leader or a replica is missing in ${formatCount(troubled)} of ${plural(partitions, "partition")}.`}
+          {0 < troubled &&
+            `A leader or a replica is missing in ${formatCount(troubled)} of ${plural(partitions, "partition")}.`}
         </Text>
         <Opener forbidden={topic.refusals.partitions} dialog={(close) => <Grow topic={topic} onClose={close} />}>
           Add partitions
