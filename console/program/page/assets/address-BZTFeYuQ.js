@@ -1,0 +1,1 @@
+import{Mt as e}from"./shared-Bp1wI09l.js";function t(t){return/^\.\.?$/.test(t)?e(`groups`,{id:t}):e([`groups`,t])}export{t};

@@ -1,1 +1,0 @@
-import{jt as e}from"./shared-BK42MimZ.js";function t(t){return/^\.\.?$/.test(t)?e(`groups`,{id:t}):e([`groups`,t])}export{t};
