@@ -4,6 +4,8 @@ use anyhow::{Context, Result, anyhow};
 use ottla_administration::rest::split_url;
 use ottla_client::Resolver;
 use ottla_config::Properties;
+use ottla_crds::Part;
+use ottla_crds::mirror_maker2::KafkaMirrorMaker2Spec;
 use ottla_model::names;
 use serde_json::Value;
 
@@ -30,9 +32,21 @@ pub(super) fn registries(route: &Route, client: &Properties) -> Result<Known> {
 
 /// Returns the KafkaConnects in the Kafka's namespace whose workers connect to it, unless they are scaled to zero.
 pub(super) fn connects(route: &Route) -> Result<Known> {
+    workers(route, "kafkaconnects.kafka.strimzi.io", |spec| spec["bootstrapServers"].as_str().map(str::to_owned))
+}
+
+/// Returns the KafkaMirrorMaker2s that write to the Kafka. A suffix sets their names apart from those of KafkaConnects.
+fn mirrors(route: &Route) -> Result<Known> {
+    let target = |spec: &Value| KafkaMirrorMaker2Spec::decode(spec).target_cluster()?.bootstrap_servers.clone();
+    let known = workers(route, "kafkamirrormaker2s.kafka.strimzi.io", target)?;
+    Ok(known.into_iter().map(|(name, keys)| (format!("{name}_mirror"), keys)).collect())
+}
+
+/// Returns the resources of a kind that are not scaled to zero, and whose `servers` are those of the Kafka.
+fn workers(route: &Route, kind: &str, servers: impl Fn(&Value) -> Option<String>) -> Result<Known> {
     let services = format!("{}-kafka-", route.kafka);
-    let is_client = |one: &&Value| one["spec"]["bootstrapServers"].as_str().is_some_and(|it| it.starts_with(&services));
-    let all = route.list(&["kafkaconnects.kafka.strimzi.io"])?;
+    let is_client = |one: &&Value| servers(&one["spec"]).is_some_and(|it| it.starts_with(&services));
+    let all = route.list(&[kind])?;
     Ok(all.iter().filter(is_client).filter(|one| one["spec"]["replicas"] != 0).map(service).collect())
 }
 
@@ -62,7 +76,7 @@ pub(super) fn add_services(route: &Route, client: &mut Properties) -> Vec<anyhow
         keys.iter().for_each(|(key, value)| client.set(format!("registry.{key}"), value));
     }
     if connects_in(client).is_empty() {
-        let workers = forwarded(connects(route));
+        let workers = [forwarded(connects(route)), forwarded(mirrors(route))].concat();
         for (name, keys) in &workers {
             keys.iter().for_each(|(key, value)| client.set(format!("connect.{name}.{key}"), value));
         }

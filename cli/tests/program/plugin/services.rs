@@ -1,4 +1,4 @@
-//! `kubectl ottla` reaches a registry whose certificate has only the name of its Service.
+//! `kubectl ottla` reaches the services of a Kafka, such as a registry whose certificate has only the name of its Service.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -61,4 +61,14 @@ fn a_registry_is_verified_by_its_name_and_the_console_follows_its_pod() {
     station.run("kubectl ottla status -n kafka --output json | grep service-away");
     station.write("objects/schemaregistries-schemas", &json!({"metadata": {"name": "schemas"}}));
     station.run("kubectl ottla status -n kafka | grep 'schemas has no URL'");
+}
+
+#[test]
+fn status_names_a_mirror_that_does_not_answer() {
+    let (station, _cluster) = Workstation::with_brokers(1);
+    let spec = json!({"target": {"alias": "new", "bootstrapServers": "my-cluster-kafka-bootstrap:9092"}});
+    let status = json!({"url": "http://copy-mirrormaker2-api.kafka.svc:8083"});
+    let mirror = json!({"metadata": {"name": "copy"}, "spec": spec, "status": status});
+    station.write("objects/kafkamirrormaker2s-copy", &mirror);
+    station.run("kubectl ottla status -n kafka > status; grep copy_mirror status && ! grep 'is healthy' status");
 }
