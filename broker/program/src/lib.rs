@@ -5,7 +5,7 @@
 //!
 //! Reading order:
 //!
-//! - The process: [`program`], [`options`], [`settings`], [`boot`], [`format`], `volume`.
+//! - The process: [`program`], [`options`], [`settings`], [`boot`], [`mod@format`], `volume`.
 //! - Settings from elsewhere: `container` and `jaas_file` read the `environment`, and complete the `declared` listeners.
 //! - Shared state and threads: `shell`, [`threads`], `reserve`.
 //! - The path of a request: `listener`, `security`, `login`, `connection`, `frames`, `responses`, `send`, over a

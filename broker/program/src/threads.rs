@@ -5,12 +5,12 @@
 //! own threads. One hanging disk therefore does not slow the others, and however many hang, one worker still serves
 //! everything that needs no disk.
 //!
-//! Before a worker does anything that is known to wait, it [hands over](hand_over) its other tasks to a new thread.
+//! Before a worker does anything that is known to wait, it hands over its other tasks to a new thread.
 //! That leaves writes to the page cache, which can stall without notice.
 //!
 //! In tokio, the worker that polls the sockets also runs the tasks that become ready. If it then blocks on a disk,
-//! nobody polls the sockets, because idle workers are parked elsewhere. So [`Threads::watch`] detects blocked workers
-//! and wakes replacements from the [`Reserve`]. It also lets workers rest that the [`Demand`] does not need.
+//! nobody polls the sockets, because idle workers are parked elsewhere. So `Threads::watch` detects blocked workers
+//! and wakes replacements from the `Reserve`. It also lets workers rest that the `Demand` does not need.
 
 mod demand;
 mod lane;

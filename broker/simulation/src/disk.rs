@@ -4,7 +4,7 @@
 //! It is deterministic for a given seed and fault plan. [`SimulatedDisk`] implements the `Files` trait of `commit-log`,
 //! so it runs the same log code as real disks.
 //!
-//! Reading order: [`image`] (contents and durability), [`fault`] (the faults), [`files`](self::files) (the `Files`
+//! Reading order: [`image`] (contents and durability), [`fault`] (the faults), [`files`] (the `Files`
 //! implementation).
 
 pub mod fault;

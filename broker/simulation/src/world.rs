@@ -3,8 +3,8 @@
 //! Each step advances time, sends a client request or injects a fault, as the seed chooses, and then runs some of the
 //! node's work. The responses that have arrived are then checked against the model.
 //!
-//! The faults are in `faults`, starts and stops in `process`, the clients in [`workload`](crate::workload), and the
-//! checks of responses in [`check`](crate::check).
+//! The faults are in `faults`, starts and stops in `process`, the clients in [`workload`], and the
+//! checks of responses in `check`.
 
 mod faults;
 mod process;

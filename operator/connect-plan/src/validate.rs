@@ -3,7 +3,7 @@
 //! As in `ottla-plan`, the schema is checked first, and fields that no rule has read become warnings with their paths.
 //! Older shapes are converted while they are read; the user's resource is never rewritten.
 //!
-//! Each kind first yields a [`Role`]: what its workers connect to and what they run. The role decides the runtime and
+//! Each kind first yields a `Role`: what its workers connect to and what they run. The role decides the runtime and
 //! the conflicts with other resources. The remaining sections are the same for all kinds.
 
 mod aliases;

@@ -1,7 +1,7 @@
 //! Compares one KafkaTopic with its topic, and turns the difference into commands for the brokers.
 //!
 //! The resource is the source of truth: the topic is created, adopted, grown and configured to match it, and changes by
-//! clients are reverted, as far as [`omitted`] allows. Impossible changes, such as fewer partitions or another name, are
+//! clients are reverted, as far as `omitted` allows. Impossible changes, such as fewer partitions or another name, are
 //! reported in the status with Strimzi's reasons, and the remaining changes are still made.
 //!
 //! Internal topics are an exception. Brokers create them, and a resource can only add settings to them.

@@ -1,7 +1,7 @@
 //! Plans for one KafkaUser: its state on the brokers, and the Secret with its credentials.
 //!
 //! The resource is the source of truth: manual changes to ACLs, quotas and passwords are reverted, and users without a
-//! KafkaUser are removed from the brokers ([`UserController::forgets`]). Denials are the exception; see [`rights`].
+//! KafkaUser are removed from the brokers ([`UserController::forgets`]). Denials are the exception; see `rights`.
 //! KafkaUsers have no finalizer. The remains of a deleted user are found by comparing the brokers' users with the existing KafkaUsers.
 //!
 //! The shell reads the Secrets that [`secrets`] names, sends [`UserPlan::change`] to the brokers, and writes the Secret

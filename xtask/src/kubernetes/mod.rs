@@ -1,8 +1,8 @@
 //! `cargo xtask kubernetes`: a real Kubernetes on a plain Debian machine, without Docker and without an image registry;
 //! or, with `--context NAME`, a cluster that is there already.
 //!
-//! In reading order: [`variant`] has the choices, [`layout`] the paths, [`programs`] installs the binaries, [`processes`]
-//! runs them, the modules from [`certificates`] to [`storage`] are the components, and [`up`] and [`down`] combine them.
+//! In reading order: [`variant`] has the choices, [`mod@layout`] the paths, [`programs`] installs the binaries, [`processes`]
+//! runs them, the modules from [`certificates`] to [`storage`] are the components, and [`up`] and [`mod@down`] combine them.
 //! Other commands call [`whole`] or [`existing`] and use the [`Access`] that they return.
 
 mod access;

@@ -15,7 +15,7 @@ pub const TIME_INDEX: &str = ".timeindex";
 pub const TRANSACTION_INDEX: &str = ".txnindex";
 /// Suffix of a snapshot of the producer state at an offset.
 pub const PRODUCER_SNAPSHOT: &str = ".snapshot";
-/// Suffix of a [resume point](crate::resume). Specific to Ottla. It ends in [`DELETED`], so that Kafka and older
+/// Suffix of a resume point. Specific to Ottla. It ends in [`DELETED`], so that Kafka and older
 /// releases, which would not keep the file valid, remove it when they open the log.
 pub const RESUME_POINT: &str = ".resume.deleted";
 /// Additional suffix of a file that awaits removal.

@@ -5,7 +5,7 @@
 //! `records`, real files are in `disk`, and `replicas` decides what each reader may see and when each log is compacted.
 //!
 //! Reading order: [`files`] (the seam to a disk), [`layout`] (names on disk), [`log`] and its operations [`append`],
-//! [`read`], [`tail`], [`prefetch`], [`times`], [`roll`], [`flush`], [`close`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and [`resume`]; then
+//! [`read`], [`tail`], [`prefetch`], [`times`], [`roll`], [`flush`], [`close`], [`retain`], [`offload`], [`compaction`], [`truncate`], [`recover`] and `resume`; then
 //! [`log_directory`] with [`positions`], [`deletion`], [`relocation`] and [`journal`]. Underneath are [`offset_index`],
 //! [`time_index`], [`transaction_index`], [`producer_state`], [`epoch_history`] and the small files [`checkpoint`],
 //! [`partition_metadata`], [`meta_properties`], [`clean_shutdown`] and [`past_incarnations`].

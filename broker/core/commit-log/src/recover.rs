@@ -2,7 +2,7 @@
 //! verified, the log is truncated before the first invalid one, and the indexes, leader epochs and producer state are
 //! rebuilt to match.
 //!
-//! The scan starts at the latest [resume point](crate::resume), or else at the start of the segment that contains the
+//! The scan starts at the latest resume point, or else at the start of the segment that contains the
 //! recovery point. Up to the recovery point, it skips the checksums.
 
 mod epochs;

@@ -1,6 +1,6 @@
 //! Rolling: sealing the active segment and starting a new one.
 //!
-//! [`crate::segment`] decides when: by size, by age, on a full index, or on an offset too far from the base. A roll
+//! `crate::segment` decides when: by size, by age, on a full index, or on an offset too far from the base. A roll
 //! writes the old segment's indexes, takes a producer snapshot at the new base offset, and creates the new file. It
 //! normally syncs nothing; the caller starts a flush ([`crate::flush`]) when an append reports a roll.
 

@@ -228,7 +228,7 @@ pub fn format_if_new(
     Ok(Some(cluster_id))
 }
 
-/// Returns whether a directory is empty, or holds only the leftovers of a [`format`] that was killed before it wrote
+/// Returns whether a directory is empty, or holds only the leftovers of a [`format()`] that was killed before it wrote
 /// `meta.properties`: the lock file and the bootstrap snapshot. The files that keep an empty folder in Git do not count.
 ///
 /// # Errors

@@ -1,7 +1,7 @@
 //! The broker's own throttle for replicas that a reassignment adds. It needs no configuration, and ends with the move.
 //!
 //! One rate limits what the broker sends to such replicas, and separately what it fetches for its own. Replicas that
-//! the high watermark waits for are never limited. [`rate`] adapts the rate to the [`latency`] of other work, and [`credit`]
+//! the high watermark waits for are never limited. `rate` adapts the rate to the `latency` of other work, and `credit`
 //! exempts the partition's new records, so that every move finishes.
 
 pub(crate) mod credit;

@@ -2,7 +2,7 @@
 //! does.
 //!
 //! Code that touches the log holds its lock and may block, so it runs only on threads where that is harmless
-//! ([`Partition::now`], [`Partition::soon`]). The standing (leader, high watermark) has a separate lock that is never
+//! (`Partition::now`, [`Partition::soon`]). The standing (leader, high watermark) has a separate lock that is never
 //! held during I/O, and requests wait on it. Work that needs no log, such as validating and decompressing a batch, is
 //! done before the lock is taken. Every entry point compares the client's leader epoch with the partition's.
 

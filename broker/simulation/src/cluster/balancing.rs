@@ -2,7 +2,7 @@
 //!
 //! A skewed cluster gets a few jobs while clients write to it: brokers are added, removed and lost, directories fill
 //! up, replication factors change. During each job brokers die, are cut off, run out of space and are rolled. Then the
-//! faults end, and the job must finish and have done what it says. [`laws`] has what must hold all along.
+//! faults end, and the job must finish and have done what it says. `laws` has what must hold all along.
 
 mod faults;
 mod jobs;

@@ -1,7 +1,7 @@
 //! The names and contents on a simulated disk, both as a program sees them and as far as they are durable.
 //!
 //! A file's content is durable up to its last sync, and later writes are pending. Likewise, creating, renaming and
-//! removing are durable once the folder is synced. [`Image::after_power_loss`] chooses which pending changes survive.
+//! removing are durable once the folder is synced. `Image::after_power_loss` chooses which pending changes survive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};

@@ -7,7 +7,7 @@
 //!
 //! Reading order: [`credential`] is the stored form of a password. [`scram`], [`plain`] and [`bearer`] are the
 //! mechanisms, and [`login`] wraps them in a client's requests. [`argument`] parses users from the command line,
-//! [`random_text`] makes salts and nonces, and [`error`] lists the failures.
+//! [`mod@random_text`] makes salts and nonces, and [`error`] lists the failures.
 //!
 //! ```
 //! use ottla_sasl::{Credential, random_text, scram};

@@ -1,6 +1,6 @@
 //! Settings of HTTP services that a node depends on: identity providers and policy engines.
 //!
-//! In Kafka, plug-ins read these settings themselves, so they are not in the table of keys. [`Options`] reads them by name and
+//! In Kafka, plug-ins read these settings themselves, so they are not in the table of keys. `Options` reads them by name and
 //! rejects the names that are left over: a misspelled option may have been meant to restrict access.
 
 use std::collections::BTreeMap;
