@@ -22,7 +22,7 @@ fn launcher(folder: &Path, properties: &str) -> Command {
     let home = distribution::default_directory().unwrap();
     distribution::install(&home).unwrap();
     fs::write(folder.join("worker.properties"), properties).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla-connect"));
+    let mut command = Command::new(ottla_harness::process::built("ottla-connect").unwrap());
     command.arg0("/opt/kafka/kafka_connect_run.sh").arg(folder.join("worker.properties")).arg("--scratch").arg(folder);
     command.env("KAFKA_HOME", home).env("OTTLA_JAVA_PROFILE", "short").env("OTTLA_TERMINATION_LOG", folder.join("why"));
     command
@@ -145,7 +145,7 @@ async fn workers_with_different_certificates_of_one_ca_serve_the_operator_and_ea
 #[test]
 fn a_pod_whose_rack_never_arrives_starts_without_one() {
     let empty = tempfile::NamedTempFile::new().unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla-connect"));
+    let mut command = Command::new(ottla_harness::process::built("ottla-connect").unwrap());
     assert!(command.args(["await-rack", "--seconds=1"]).arg(empty.path()).status().unwrap().success());
 }
 

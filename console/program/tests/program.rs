@@ -5,7 +5,10 @@ use std::process::Command;
 #[test]
 fn a_missing_configuration_file_is_named() {
     let file = "no-such-console.properties";
-    let output = Command::new(env!("CARGO_BIN_EXE_ottla-console")).args(["--config-file", file]).output().unwrap();
+    let output = Command::new(ottla_harness::process::built("ottla-console").unwrap())
+        .args(["--config-file", file])
+        .output()
+        .unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success() && errors.contains(file), "{errors}");
 }

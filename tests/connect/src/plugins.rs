@@ -16,7 +16,7 @@ use crate::Brokers;
 /// # Errors
 /// When there is none; with the command that builds it.
 pub fn program() -> Result<PathBuf> {
-    process::built("ottla-connect", "OTTLA_CONNECT", "ottla-connect")
+    process::built("ottla-connect")
 }
 
 /// Returns the folder of Apache's worker, which `ottla-connect install` fills on first use.

@@ -35,7 +35,7 @@ impl Console {
         let keys = String::from_iter(properties.iter().map(|line| format!("cluster.shop.{line}\n")));
         let own = format!("listener=http://{address}\nclusters=shop\ncluster.shop.kafka.bootstrap.servers={bootstrap}");
         std::fs::write(&file, format!("{own}\n{keys}"))?;
-        let mut command = Command::new(process::built("ottla-console", "OTTLA_TEST_CONSOLE", "ottla-console")?);
+        let mut command = Command::new(process::built("ottla-console")?);
         let mut process =
             Process::start("console", command.arg("--config-file").arg(file), &folder.path().join("log"))?;
         process.wait_for_output("the console listens at", TIMEOUT)?;
@@ -90,7 +90,7 @@ impl Console {
 /// # Errors
 /// If the program is not built.
 pub fn ottla(bootstrap: &str) -> Result<Command> {
-    let mut command = Command::new(process::built("ottla", "OTTLA_TEST_CLI", "ottla-cli")?);
+    let mut command = Command::new(process::built("ottla")?);
     command.env("OTTLA_BOOTSTRAP_SERVER", bootstrap).env("OTTLA_CONTEXT", "").env("XDG_CONFIG_HOME", "/nonexistent");
     Ok(command)
 }

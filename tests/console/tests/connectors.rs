@@ -36,7 +36,7 @@ impl Scene {
             .map(|kind| format!("{kind}.storage.topic={kind}\n{kind}.storage.replication.factor=-1\n"));
         let own = format!("bootstrap.servers={bootstrap}\ngroup.id=workers\nlisteners=http://{address}");
         std::fs::write(&file, format!("{own}\n{}{more}", topics.concat())).unwrap();
-        let mut command = Command::new(process::built("ottla-connect", "OTTLA_CONNECT", "ottla-connect").unwrap());
+        let mut command = Command::new(process::built("ottla-connect").unwrap());
         let worker = Process::start("worker", command.arg("mirror").arg(&file), &file.with_extension("log")).unwrap();
         let url = format!("connect.main.url=http://{address}");
         let console = Console::start(bootstrap, &["connect=main", &url, "connectors.editable=true"]).unwrap();

@@ -87,7 +87,7 @@ impl Release {
     /// # Errors
     /// When the build or the import fails.
     pub fn earlier(checkout: &Path, programs: &Path) -> Result<Release> {
-        let mut build = Command::new(ottla_harness::process::built("ottla-xtask", "OTTLA_XTASK", "ottla-xtask")?);
+        let mut build = Command::new(ottla_harness::process::built("ottla-xtask")?);
         build.args(["images", "broker", "operator"]).env("OTTLA_PROGRAMS", programs).env("CARGO_TARGET_DIR", programs);
         Release::load(checkout, &mut build)
     }
@@ -146,7 +146,7 @@ impl Kubernetes {
     /// # Errors
     /// When one of them fails.
     pub fn upgrade(&self, release: &Release) -> Result<()> {
-        let mut ottla = Command::new(ottla_harness::process::built("ottla", "OTTLA", "ottla-cli")?);
+        let mut ottla = Command::new(ottla_harness::process::built("ottla")?);
         let definitions = run(ottla.args(["adopt", "--definitions"]).env("KUBECONFIG", &self.kubeconfig))?;
         feed(self.apply().arg("-"), &definitions)?;
         // Harder than the guide's option, because the chart gets no defaults for the values that are new.
@@ -233,7 +233,7 @@ impl Kubernetes {
     #[must_use]
     pub fn within(&self, command: &Command) -> Command {
         // Not through cargo, which would check the workspace and wait for its lock at each of hundreds of calls.
-        let xtask = ottla_harness::process::built("ottla-xtask", "OTTLA_XTASK", "ottla-xtask");
+        let xtask = ottla_harness::process::built("ottla-xtask");
         let mut seeing = Command::new(xtask.expect("it was built to start the cluster"));
         seeing.args(["kubernetes", "within"]).current_dir(checkout());
         seeing.arg(command.get_program()).args(command.get_args());

@@ -232,7 +232,7 @@ fn visit_console(namespace: &Namespace) {
     let secret = format!("secret/{CLUSTER}-ottla-console");
     namespace.wait(&secret, "there", Value::is_object).unwrap();
     let password = namespace.ask(&["get", &secret, "--output=go-template={{.data.password | base64decode}}"]).unwrap();
-    let (program, folder) = (process::built("ottla", "OTTLA", "ottla-cli").unwrap(), tempfile::tempdir().unwrap());
+    let (program, folder) = (process::built("ottla").unwrap(), tempfile::tempdir().unwrap());
     let mut ottla = kubernetes().command(program.to_str().unwrap());
     ottla.args(["console", "--kubernetes", namespace.name(), "--port=0", "--no-browser"]).process_group(0);
     let mut forward = Leader(Process::start("ottla console", &mut ottla, &folder.path().join("log")).unwrap());

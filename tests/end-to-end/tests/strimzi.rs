@@ -205,7 +205,7 @@ impl Trial {
     }
 
     fn check(&self) {
-        let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+        let program = process::built("ottla").unwrap();
         let mut ottla = kubernetes().command(program.to_str().unwrap());
         let report = run(ottla.args(["adopt", CLUSTER, "-n", self.namespace.name(), "--check"])).unwrap();
         let mut parts = PODS.iter().chain(&[

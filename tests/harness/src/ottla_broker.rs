@@ -27,12 +27,12 @@ pub struct OttlaBroker {
 }
 
 impl OttlaBroker {
-    /// The binary that `OTTLA_BROKER` names, or the one that cargo built beside the running test.
+    /// The binary that `OTTLA_BROKER` names, or else that of the checkout.
     ///
     /// # Errors
-    /// When there is none; with the command that builds it.
+    /// When it does not compile.
     pub fn binary() -> Result<PathBuf> {
-        process::built("ottla-broker", "OTTLA_BROKER", "ottla-broker")
+        process::built("ottla-broker")
     }
 
     /// Starts `ottla-broker --dev` on `folder/data` with free ports, with further arguments; returns once it is serving.

@@ -1,28 +1,53 @@
 //! Finds our binaries, and runs processes that log to a file and are killed with the test that started them.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 
-/// The program that a variable names, or the one that cargo built beside the running test.
+/// Returns one of our programs, such as `ottla-broker`, built from the sources in the checkout.
+///
+/// A variable such as `OTTLA_BROKER` can name another build, and `OTTLA_PROGRAMS` a folder with all programs.
 ///
 /// # Errors
-/// When there is none; with the command that builds it.
-pub fn built(program: &str, variable: &str, package: &str) -> Result<PathBuf> {
-    if let Some(named) = std::env::var_os(variable) {
-        return Ok(PathBuf::from(named));
+/// When the program does not compile.
+pub fn built(program: &str) -> Result<PathBuf> {
+    static UP_TO_DATE: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if let Some(named) = std::env::var_os(program.to_uppercase().replace('-', "_")) {
+        return Ok(named.into());
+    }
+    if let Some(folder) = std::env::var_os("OTTLA_PROGRAMS") {
+        return Ok(Path::new(&folder).join(program));
     }
     let test = std::env::current_exe().context("find the running test's own file")?;
-    // target/<profile>/deps/<test> → target/<profile>/<program>
-    let folder = test.ancestors().find(|folder| folder.join(program).is_file());
-    let folder = folder.with_context(|| {
-        format!("find {program}: build it with `cargo test --no-run -p {package}`, or name it in {variable}")
-    })?;
-    Ok(folder.join(program))
+    let output = test.ancestors().skip(1).find(|folder| !folder.ends_with("deps")).context("the test has no folder")?;
+    let mut up_to_date = UP_TO_DATE.lock().unwrap_or_else(PoisonError::into_inner);
+    if !up_to_date.contains(program) {
+        build(program, output)?;
+        up_to_date.insert(program.to_owned());
+    }
+    Ok(output.join(program))
+}
+
+/// Builds a program into `output`, which is a profile's folder such as `target/debug`.
+fn build(program: &str, output: &Path) -> Result<()> {
+    let (Some(target), Some(folder)) = (output.parent(), output.file_name()) else {
+        bail!("{} is not the folder of a profile", output.display());
+    };
+    let mut cargo = Command::new(env!("CARGO"));
+    // `--examples` turns on the features of dev-dependencies, so that this build shares all crates with the tests.
+    cargo.args(["build", "--quiet", "--bins", "--examples", "--package"]);
+    cargo.arg(if program == "ottla" { "ottla-cli" } else { program });
+    cargo.arg("--profile").arg(if folder == "debug" { "test".as_ref() } else { folder });
+    cargo.arg("--target-dir").arg(target).current_dir(env!("CARGO_MANIFEST_DIR"));
+    let built = cargo.output().context("start cargo")?;
+    ensure!(built.status.success(), "build {program}:\n{}", String::from_utf8_lossy(&built.stderr));
+    Ok(())
 }
 
 /// Returns a command for the xtask that `OTTLA_XTASK` names, or else for that of the checkout in the command's directory.
@@ -30,7 +55,7 @@ pub fn xtask() -> Command {
     std::env::var_os("OTTLA_XTASK").map_or_else(
         || {
             let mut cargo = Command::new(env!("CARGO"));
-            cargo.args(["run", "--quiet", "--package", "ottla-xtask", "--"]);
+            cargo.args(["run", "--quiet", "--profile", "test", "--package", "ottla-xtask", "--"]);
             cargo
         },
         Command::new,

@@ -25,10 +25,7 @@ pub const SERVING_ROLE: &str = "ottla-cluster-operator";
 /// When there is none.
 pub fn binary() -> &'static Path {
     static BINARY: OnceLock<PathBuf> = OnceLock::new();
-    BINARY.get_or_init(|| {
-        ottla_harness::process::built("ottla-operator", "OTTLA_OPERATOR", "ottla-operator")
-            .expect("the operator is built")
-    })
+    BINARY.get_or_init(|| ottla_harness::process::built("ottla-operator").expect("the operator is built"))
 }
 
 /// Returns the Roles and ClusterRoles of `deploy/ottla.yaml`.

@@ -293,9 +293,9 @@ impl Pod {
             variables.push((text(&variable["name"]), self.relocate(&expand(text(value), &variables))));
         }
         let program = match container["command"][0].as_str() {
-            Some("/ottla-connect") => process::built("ottla-connect", "OTTLA_CONNECT", "ottla-connect"),
-            Some("/ottla-bridge") => process::built("ottla-bridge", "OTTLA_BRIDGE", "ottla-bridge"),
-            Some("/ottla-registry") => process::built("ottla-registry", "OTTLA_REGISTRY", "ottla-registry"),
+            Some("/ottla-connect") => process::built("ottla-connect"),
+            Some("/ottla-bridge") => process::built("ottla-bridge"),
+            Some("/ottla-registry") => process::built("ottla-registry"),
             _ => OttlaBroker::binary(),
         };
         let mut command = Command::new(program.expect("the program is built"));

@@ -133,7 +133,7 @@ impl Local {
     /// # Errors
     /// When it was not built.
     pub fn command(&self, arguments: &[&str]) -> Result<Command> {
-        let mut command = Command::new(process::built("ottla", "OTTLA", "ottla-cli")?);
+        let mut command = Command::new(process::built("ottla")?);
         // Java workers live for seconds here, so the optimizing compiler only costs time.
         command.env("OTTLA_JAVA_PROFILE", "short");
         // The contexts of the developer must not apply.

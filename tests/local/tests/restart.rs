@@ -27,7 +27,7 @@ fn a_cluster_whose_resource_became_wrong_meanwhile_runs_again_as_it_was() {
 fn in_a_restarted_container_up_waits_for_the_new_nodes() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("kafka.yaml"), manifest("kafka.yaml")).unwrap();
-    let ottla = ottla_harness::process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+    let ottla = ottla_harness::process::built("ottla").unwrap();
     let script =
         r#"PATH=$PATH:/usr/sbin ip link set lo up; "$0" up --detach -f kafka.yaml; : </dev/tcp/127.0.0.1/9092"#;
     // The end of the script kills the supervisor, and the second one gets the same process id.

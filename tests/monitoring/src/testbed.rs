@@ -175,7 +175,7 @@ impl Testbed {
 
     fn shell(&self, script: &str) -> Command {
         let (kubectl, mut shell) = (self.server.program("kubectl"), Command::new("sh"));
-        let ottla = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+        let ottla = process::built("ottla").unwrap();
         // Cargo's folder comes first, so that no installed `ottla` is tested.
         shell.args(["-euc", &format!("PATH=\"{}:$PATH\"\n{script}", ottla.parent().unwrap().display())]);
         shell.envs(kubectl.get_envs().filter_map(|(name, value)| Some((name, value?))));

@@ -127,7 +127,7 @@ pub fn measure(whose: Whose, folder: &Path, sizes: Sizes, report: &mut Report) -
 }
 
 fn program() -> Result<PathBuf> {
-    process::built("ottla-console", "OTTLA_CONSOLE", "ottla-console")
+    process::built("ottla-console")
 }
 
 impl Console {

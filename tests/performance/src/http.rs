@@ -41,7 +41,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// When the bridge does not start, or refuses a record.
 pub fn bridge(whose: Whose, folder: &Path, extent: Extent, report: &mut Report) -> Result<()> {
     let program = match (whose, std::env::var_os("STRIMZI_BRIDGE")) {
-        (Whose::Ottla, _) => process::built("ottla-bridge", "OTTLA_BRIDGE", "ottla-bridge")?,
+        (Whose::Ottla, _) => process::built("ottla-bridge")?,
         (_, Some(script)) => script.into(),
         (_, None) => {
             report.skip(POSTS, "for Strimzi's bridge, set STRIMZI_BRIDGE".to_owned());
@@ -92,7 +92,7 @@ pub fn registry(whose: Whose, folder: &Path, extent: Extent, report: &mut Report
     let process = match (whose, std::env::var_os("RIVAL_REGISTRY")) {
         (Whose::Ottla, _) => {
             let properties = format!("listeners=http://{address}\nkafkastore.bootstrap.servers={bootstrap}\n");
-            start(&process::built("ottla-registry", "OTTLA_REGISTRY", "ottla-registry")?, folder, &properties)?
+            start(&process::built("ottla-registry")?, folder, &properties)?
         }
         (_, Some(script)) => {
             Process::start("registry", Command::new(script).args([bootstrap, &port.to_string()]), &folder.join("log"))?

@@ -63,7 +63,7 @@ impl Bridge {
              kafka.consumer.auto.offset.reset=earliest\nkafka.consumer.heartbeat.interval.ms=100\n{properties}"
         );
         std::fs::write(&file, text).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla-bridge"));
+        let mut command = Command::new(ottla_harness::process::built("ottla-bridge").unwrap());
         command.arg("--config-file").arg(&file).envs(variables.iter().copied());
         let mut process = Process::start("ottla-bridge", &mut command, &file.with_extension("log")).unwrap();
         process.wait_for_port(management, DEADLINE).unwrap();

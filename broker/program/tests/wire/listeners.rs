@@ -58,7 +58,7 @@ async fn brokers(stream: &mut TcpStream) -> usize {
 fn launch(folder: &Path, fixed: &str, old: u16, http: u16) -> Logging {
     let advertised = fixed.split(',').next().unwrap();
     let (log, http) = (folder.join("log"), SocketAddr::from(([127, 0, 0, 1], http)));
-    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_ottla-broker"));
+    let mut command = std::process::Command::new(ottla_harness::process::built("ottla-broker").unwrap());
     command.args(["--dev", "--log", "info", "--metrics", &http.to_string()]).arg("--data-dir").arg(folder.join("data"));
     command.args(["--controller-listen", fixed.rsplit_once("://").unwrap().1]);
     for setting in [

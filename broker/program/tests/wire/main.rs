@@ -328,7 +328,7 @@ impl Logging {
     async fn start(folder: &Path, more: &[&str]) -> (Logging, TcpStream) {
         let [listen, controller, http] = free_ports().map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
         let log = folder.join("log");
-        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_ottla-broker"));
+        let mut command = std::process::Command::new(ottla_harness::process::built("ottla-broker").unwrap());
         command.args(["--dev", "--log", "info", "--listen", &listen.to_string(), "--metrics", &http.to_string()]);
         command.args(["--controller-listen", &controller.to_string()]).arg("--data-dir").arg(folder.join("data"));
         command.args(more).stderr(std::fs::File::create(&log).unwrap());

@@ -18,7 +18,8 @@ async fn the_start_script_runs_a_node_from_variables_and_again_on_its_disk() {
     let (script, run) =
         (Path::new(env!("CARGO_MANIFEST_DIR")).join("../../images/kafka/scripts.sh"), folder.path().join("run"));
     std::os::unix::fs::symlink(script, &run).unwrap();
-    let programs = Path::new(env!("CARGO_BIN_EXE_ottla-broker")).parent().unwrap();
+    let broker = ottla_harness::process::built("ottla-broker").unwrap();
+    let programs = broker.parent().unwrap();
     for cluster_id in ["given-at-first", ""] {
         let mut command = Command::new(&run);
         command.env("PATH", format!("{}:/usr/bin:/bin", programs.display())).envs([

@@ -68,7 +68,7 @@ impl Rig {
         );
         let file = self.folder.path().join(format!("{port}.properties"));
         std::fs::write(&file, text).unwrap();
-        let mut command = Command::new(process::built("ottla-connect", "OTTLA_CONNECT", "ottla-connect").unwrap());
+        let mut command = Command::new(process::built("ottla-connect").unwrap());
         let process = Process::start("worker", command.arg("mirror").arg(&file), &file.with_extension("log")).unwrap();
         Worker { address, metrics, process }
     }

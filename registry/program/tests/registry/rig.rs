@@ -86,7 +86,7 @@ impl Registry {
         );
         let file = folder.join(format!("{port}.properties"));
         std::fs::write(&file, text).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla-registry"));
+        let mut command = Command::new(ottla_harness::process::built("ottla-registry").unwrap());
         let process = Process::start("registry", command.arg("--config-file").arg(&file), &file.with_extension("log"));
         let client = Client { origin: Origin::parse(url).unwrap(), peers: Arc::default(), authorization: None };
         Registry { client, management, process: process.unwrap() }

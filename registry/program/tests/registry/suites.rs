@@ -51,7 +51,10 @@ fn karapace_fails_only_as_listed() {
         "tests/integration",
     ]);
     pytest.args(["--ignore=tests/integration/kafka_rest_apis", "--kafka-bootstrap-servers", rig.broker.bootstrap()]);
-    pytest.env("OTTLA_REGISTRY", env!("CARGO_BIN_EXE_ottla-registry")).env("PYTHONPATH", modules).current_dir(checkout);
+    pytest
+        .env("OTTLA_REGISTRY", ottla_harness::process::built("ottla-registry").unwrap())
+        .env("PYTHONPATH", modules)
+        .current_dir(checkout);
     compare("karapace", &mut pytest, |line| {
         let (outcome, name) = line.split_once(" tests/integration/")?;
         ["PASSED", "FAILED", "ERROR"].contains(&outcome).then_some((name.split(" - ").next()?, outcome == "PASSED"))

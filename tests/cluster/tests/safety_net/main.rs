@@ -133,7 +133,7 @@ fn delete(cluster: &Cluster, topic: &str) {
 }
 
 fn ottla(cluster: &Cluster, arguments: &[&str]) -> Result<String> {
-    let program = process::built("ottla", "OTTLA", "ottla-cli")?;
+    let program = process::built("ottla")?;
     said(Command::new(program).args(arguments).arg("--bootstrap-server").arg(bootstrap(cluster)))
 }
 

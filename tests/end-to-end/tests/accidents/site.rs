@@ -40,7 +40,7 @@ impl Site {
         let (namespace, folder) = (Namespace::new("accidents"), tempfile::tempdir()?);
         let helm = edit(&block("sh")?, "--namespace ottla", &format!("--namespace {OPERATOR_NAMESPACE} --wait"))?;
         run(kubernetes().command("sh").args(["-c", &helm]).current_dir(checkout()))?;
-        let program = process::built("ottla", "OTTLA", "ottla-cli")?;
+        let program = process::built("ottla")?;
         std::os::unix::fs::symlink(program, folder.path().join("kubectl-ottla"))?;
 
         // This machine has few cores, and its disk may be nearly full.

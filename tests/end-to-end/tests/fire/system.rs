@@ -132,7 +132,7 @@ impl System {
 
     /// Fails unless the replicas of all topics agree, including the internal ones.
     pub(crate) fn compare_replicas(&self) -> Result<()> {
-        let mut ottla = Command::new(process::built("ottla", "OTTLA", "ottla-cli")?);
+        let mut ottla = Command::new(process::built("ottla")?);
         ottla.args(["compare-replicas", "--bootstrap-server", &self.bootstrap(CLUSTER, 9093)]);
         ottla.args(["-X", &format!("tls.ca={}", self.folder.path().join("ca.crt").display())]);
         ottla.args(["-X", "sasl.mechanism=SCRAM-SHA-512", "-X", "user=shop"]);

@@ -34,7 +34,7 @@ fn a_cluster_returns_from_hibernation_and_from_its_volumes_alone() {
     namespace.wait_ready(&kafka()).unwrap();
     write_and_read();
 
-    let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+    let program = process::built("ottla").unwrap();
     let recover = |options: &[&str]| {
         let mut ottla = kubernetes().command(program.to_str().unwrap());
         run(ottla.args(["recover", CLUSTER, "--namespace", namespace.name()]).args(options))

@@ -66,7 +66,7 @@ fn a_pruned_topic_comes_back_with_the_offsets_of_its_group_and_a_full_volume_gro
 }
 
 fn prune_and_restore(namespace: &Namespace, bootstrap: &str) {
-    let program = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+    let program = process::built("ottla").unwrap();
     let ottla = |arguments: &[&str]| {
         run(kubernetes().within(Command::new(&program).args(arguments).args(["--bootstrap-server", bootstrap])))
     };

@@ -154,7 +154,7 @@ impl Owner {
     /// Returns a command of `ottla` for the cluster's listener, without a login.
     fn anonymous(&self, arguments: &[&str]) -> Command {
         let bootstrap = format!("my-cluster-kafka-bootstrap.{}.svc:9092", self.namespace.name());
-        let mut ottla = Command::new(process::built("ottla", "OTTLA", "ottla-cli").unwrap());
+        let mut ottla = Command::new(process::built("ottla").unwrap());
         kubernetes().within(ottla.args(arguments).args(["--bootstrap-server", &bootstrap]))
     }
 

@@ -204,7 +204,7 @@ impl Trial {
         let wrapper = folder.path().join("kubectl");
         fs::write(&wrapper, WRAPPER).unwrap();
         fs::set_permissions(wrapper, Permissions::from_mode(0o755)).unwrap();
-        symlink(process::built("ottla", "OTTLA", "ottla-cli").unwrap(), folder.path().join("ottla")).unwrap();
+        symlink(process::built("ottla").unwrap(), folder.path().join("ottla")).unwrap();
         symlink(checkout().join("charts/ottla/crds"), folder.path().join("crds")).unwrap();
         Trial { folder, namespace: api_server().namespace(name), stored, _turn: take_turn() }
     }

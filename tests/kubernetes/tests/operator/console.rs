@@ -192,7 +192,7 @@ fn a_kafka_user_logs_in_to_a_cluster_that_the_operator_has_prepared_and_changes_
     let file = folder.path().join("console.properties");
     std::fs::write(&file, console.properties.replace(":8080", ":0").replace("http://:8081", "http://127.0.0.1:0"))
         .unwrap();
-    let mut command = Command::new(process::built("ottla-console", "OTTLA_CONSOLE", "ottla-console").unwrap());
+    let mut command = Command::new(process::built("ottla-console").unwrap());
     command.arg("--config-file").arg(&file).env("KUBECONFIG", &console.kubeconfig);
     let process =
         Process::start("console", &mut with_hosts(&command, &pods.hosts()), &folder.path().join("log")).unwrap();

@@ -72,7 +72,7 @@ impl Fleet {
 
     /// Returns the rows of `ottla status`.
     fn status(&self) -> Vec<Value> {
-        let mut ottla = Command::new(process::built("ottla", "OTTLA", "ottla-cli").expect("it is built"));
+        let mut ottla = Command::new(process::built("ottla").expect("it is built"));
         ottla.envs(api_server().program("kubectl").get_envs().filter_map(|(name, value)| Some((name, value?))));
         let output =
             ottla.args(["status", "--output=json", "--kubernetes", &self.namespace]).output().expect("it runs");

@@ -79,7 +79,7 @@ impl Cluster {
     }
 
     fn ottla(&self, arguments: &str) -> String {
-        let mut command = Command::new(process::built("ottla", "OTTLA", "ottla-cli").expect("it is built"));
+        let mut command = Command::new(process::built("ottla").expect("it is built"));
         command.args(arguments.split(' ')).args(["--bootstrap-server", "c-kafka-bootstrap:9092"]);
         let output = with_hosts(&command, &self.pods.hosts()).output().expect("it starts");
         assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));

@@ -225,6 +225,6 @@ fn logging_changes_the_levels_and_the_format_of_a_running_node() {
 
 #[test]
 fn the_commands_of_the_quick_start_work_outside_the_checkout() {
-    let ottla = ottla_harness::process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+    let ottla = ottla_harness::process::built("ottla").unwrap();
     ottla_harness::quick_start::QuickStart::play(ottla.parent().unwrap()).unwrap();
 }

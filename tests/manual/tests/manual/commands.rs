@@ -37,11 +37,7 @@ pub(crate) struct Help {
 impl Help {
     /// Returns the help of each program.
     pub(crate) fn of_programs() -> impl Iterator<Item = Help> {
-        PROGRAMS.into_iter().map(|(program, folder)| {
-            let package = format!("ottla-{}", folder.trim_end_matches("/program"));
-            let built = process::built(program, &program.to_uppercase().replace('-', "_"), &package).unwrap();
-            Help::read(&built, program)
-        })
+        PROGRAMS.into_iter().map(|(program, _)| Help::read(&process::built(program).unwrap(), program))
     }
 
     fn read(program: &Path, name: &str) -> Help {

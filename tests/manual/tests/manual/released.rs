@@ -24,7 +24,7 @@ fn format_4_opens_with_its_trash_its_audit_trail_and_its_migration() {
 }
 
 fn check(format: &str) {
-    let ottla = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+    let ottla = process::built("ottla").unwrap();
     let journal = tempfile::NamedTempFile::new().unwrap();
     let mut open = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../cli/tests/released/installation/open.sh"));
     open.env("PATH", format!("{}:{}", ottla.parent().unwrap().display(), std::env::var("PATH").unwrap()));

@@ -63,7 +63,7 @@ fn standalone_nodes_form_a_quorum_and_can_be_reconfigured_and_checked() {
     let host = terminal.0.host();
     // Without their first digit, the page's ports are below those that other tests reserve.
     let standalone = |text: &str| script("docs/run/standalone.md", text).replace("127.0.0.1:1", &format!("{host}:"));
-    let broker = process::built("ottla-broker", "OTTLA_BROKER", "ottla-broker").unwrap();
+    let broker = process::built("ottla-broker").unwrap();
     let start = standalone("random-uuid").replace("ottla-broker ", &format!("'{}' ", broker.display()));
     run(&terminal, &format!("trap 'jobs -p > jobs' EXIT\n{start}"));
     repeat(&terminal, &standalone("ottla quorum"), |printed| printed.matches("Follower").count() == 2);

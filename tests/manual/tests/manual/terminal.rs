@@ -12,7 +12,7 @@ pub(crate) struct Terminal(pub(crate) Local, pub(crate) &'static [&'static str])
 
 impl Terminal {
     pub(crate) fn shell(&self, line: &str) -> Command {
-        let ottla = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+        let ottla = process::built("ottla").unwrap();
         // On the test's own address, the page's ports are free.
         let line = line.replace("ottla up ", &format!("ottla up --host {} ", self.0.host()));
         let mut shell = Command::new("bash");

@@ -30,7 +30,7 @@ const JOURNEYS: [(&str, &str, &str); 12] = [
 /// Runs the timed journeys.
 pub(super) fn measure(folder: &Path, report: &mut Report) -> Result<()> {
     let mut command = browser::playwright(folder, &["--grep", "@timed"]);
-    command.env("OTTLA_TEST_CLI", process::built("ottla", "OTTLA", "ottla-cli")?);
+    command.env("OTTLA_TEST_CLI", process::built("ottla")?);
     let times = browser::figures(command.env("OTTLA_TEST_CONSOLE", super::program()?))?;
     for (key, name, goal) in JOURNEYS {
         let millis = times.get(key).with_context(|| format!("no journey has reported the time `{key}`"))?;

@@ -89,7 +89,7 @@ impl Site {
     pub(super) fn ottla(&self, team: &Team, arguments: &str) -> Result<String, String> {
         let (input, login) = (self.files.path().join("input"), self.files.path().join(&team.namespace));
         std::fs::write(&input, "record\n").unwrap();
-        let mut command = Command::new(process::built("ottla", "OTTLA", "ottla-cli").unwrap());
+        let mut command = Command::new(process::built("ottla").unwrap());
         command.args(arguments.split(' ')).arg("--command-config").arg(login);
         let output =
             with_hosts(&command, &self.pods.hosts()).stdin(std::fs::File::open(input).unwrap()).output().unwrap();

@@ -98,7 +98,7 @@ fn no_key_is_lost_or_changes_its_type() {
 }
 
 fn run(line: &str, folder: &Path, broker: &OttlaBroker) -> String {
-    let ottla = process::built("ottla", "OTTLA", "ottla-cli").unwrap();
+    let ottla = process::built("ottla").unwrap();
     let mut shell = Command::new("bash");
     shell.args(["-c", line]).current_dir(folder).stdin(Stdio::null()).env("OTTLA_BOOTSTRAP_SERVER", &broker.bootstrap);
     shell.env("XDG_CONFIG_HOME", folder).env_remove("OTTLA_CONTEXT");
