@@ -278,6 +278,8 @@ fn build(directories: &Directories, packages: &[&str], binaries: &[&str], target
         .args(["--target", &target.triple, "--message-format", "json-render-diagnostics"])
         // Unlike RUSTFLAGS, this variable allows spaces in paths.
         .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"))
+        // The path of `xtask/test-compiler` would become part of the symbols' hashes.
+        .env("RUSTC_WORKSPACE_WRAPPER", "")
         .env("CARGO_TARGET_DIR", &directories.output)
         .env("CARGO_HOME", &directories.cargo_home)
         .envs(target.linker()?.map(|linker| (target.linker_variable(), linker)))

@@ -111,7 +111,9 @@ fn build(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-fn check() -> Result<()> {
+/// Checks that the committed page is fresh, and that the type checker and the linter find nothing.
+pub fn check() -> Result<()> {
+    install()?;
     let fresh = place::target().join("console/page");
     build(&fresh)?;
     let stale = differences(&read(&place::checkout().join(PAGE))?, &read(&fresh)?);
@@ -146,7 +148,8 @@ fn playwright(arguments: &[impl AsRef<str>], builds: bool) -> Result<()> {
     let mut playwright = tool("playwright");
     if builds {
         let mut cargo = Command::new(env!("CARGO"));
-        cargo.args(["build", "--profile", "test", "-p", "ottla-cli", "-p", "ottla-console"]);
+        // With `--examples`, the dependencies have the features of the tests, and are not compiled again.
+        cargo.args(["build", "--profile", "test", "--bins", "--examples", "-p", "ottla-cli", "-p", "ottla-console"]);
         show(cargo.current_dir(place::checkout()))?;
         // The sources are served as they are now, without compiling the server for each change.
         let page = place::target().join("console/page");

@@ -1,7 +1,5 @@
-//! `cargo xtask lint`: runs the usual linter of each language on the files that no other step checks, and the type
-//! checker on those that are not tests. It installs a tool when the first file needs it.
+//! `cargo xtask lint`: every check that reads the sources without running them. Each installs its tools on first use.
 //!
-//! Clippy checks the workspace while the tests compile, and `cargo xtask console --check` checks the console's page.
 //! The files in `xtask/lint/exempt.txt` are older than their language's check.
 
 mod checks;
@@ -9,36 +7,91 @@ mod language;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Result, ensure};
+use clap::ValueEnum;
 
 pub use self::checks::actionlint;
-pub use self::language::Language;
-use crate::{place, progress, tidy};
+use self::language::Language;
+use crate::test::shared_target;
+use crate::{chart, console, docs, place, program, progress, tidy};
 
 const EXEMPT: &str = include_str!("../lint/exempt.txt");
 
-/// Checks the files of one language or of all, also after a failure.
+/// The checks, quickest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Check {
+    /// The rules of `cargo xtask tidy`.
+    Tidy,
+    /// rustfmt on the workspace.
+    Fmt,
+    /// The chart is valid, and its generated files are fresh.
+    Chart,
+    /// The console's built page is fresh, and its sources pass tsc and Biome.
+    Page,
+    /// The manual builds as a site, and its links resolve.
+    Site,
+    /// Clippy on the workspace.
+    Clippy,
+    /// `cargo doc` builds without warnings.
+    Doc,
+    /// The linters of shell scripts, Python, Go, other TypeScript and Rust, and workflows.
+    Languages,
+}
+
+/// Runs the `chosen` checks, or all if there are none. It continues after a failure.
 ///
 /// # Errors
 /// When a tool finds something or cannot be installed.
-pub fn run(only: Option<Language>) -> Result<()> {
+pub fn run(chosen: &[Check]) -> Result<()> {
+    shared_target::take_over()?;
     let mut failed = Vec::new();
-    for (language, files) in by_language(&tidy::texts(&[])?) {
-        if only.is_some_and(|only| only != language) {
-            continue;
-        }
-        let step = progress::step(format!("lint {language}"));
-        match checks::check(language, place::checkout(), &files) {
-            Ok(()) => step.done(),
-            Err(error) => {
-                drop(step);
-                println!("  ✗ lint {language}: {error:#}");
-                failed.push(language.to_string());
-            }
+    for check in if chosen.is_empty() { Check::value_variants() } else { chosen } {
+        if let Err(error) = check.run() {
+            let name = format!("{check:?}").to_lowercase();
+            println!("  ✗ {name}: {error:#}");
+            failed.push(name);
         }
     }
-    ensure!(failed.is_empty(), "the lints of {} failed", failed.join(", "));
+    ensure!(failed.is_empty(), "these checks failed: cargo xtask lint {}", failed.join(" "));
+    Ok(())
+}
+
+impl Check {
+    fn run(self) -> Result<()> {
+        match self {
+            Check::Tidy => tidy::run(),
+            Check::Fmt => cargo("fmt --all --check"),
+            Check::Chart => chart::run(&chart::Arguments { check: true }),
+            Check::Page => console::check(),
+            Check::Site => docs::run(&docs::Arguments::default()),
+            Check::Clippy => cargo("clippy --workspace --all-targets --keep-going -- --deny warnings"),
+            Check::Doc => cargo("doc --workspace --no-deps --keep-going --config build.rustdocflags=['-Dwarnings']"),
+            Check::Languages => languages(),
+        }
+    }
+}
+
+fn cargo(arguments: &str) -> Result<()> {
+    let step = progress::step(format!("cargo {arguments}"));
+    let mut cargo = Command::new(env!("CARGO"));
+    program::run(cargo.arg("--quiet").args(arguments.split(' ')).current_dir(place::checkout()))?;
+    step.done();
+    Ok(())
+}
+
+/// Runs the usual linter of each language, and its type checker on the files that are not tests.
+fn languages() -> Result<()> {
+    let mut findings = Vec::new();
+    for (language, files) in by_language(&tidy::texts(&[])?) {
+        let step = progress::step(format!("lint {language:?}"));
+        match checks::check(language, place::checkout(), &files) {
+            Ok(()) => step.done(),
+            Err(error) => findings.push(format!("{error:#}")),
+        }
+    }
+    ensure!(findings.is_empty(), "{}", findings.join("\n"));
     Ok(())
 }
 

@@ -70,16 +70,16 @@ enum Task {
     Demo(demo::Arguments),
     /// Benchmark Apache Kafka and Ottla side by side, and write docs/internals/measurements.md.
     Bench(bench::Arguments),
-    /// Run the short tier of tests, as CI does, or the full one.
+    /// Run the short tier of tests, or the full one.
     Test(test::Arguments),
     /// Run a check that takes too long for CI, and record its result in docs/internals/runs.md.
     Long(long::Arguments),
     /// Check the sources: dependencies between crates, lengths, links and generated files.
     Tidy,
-    /// Lint the shell scripts, Python, Go and other code that clippy and the console's check do not see.
+    /// Run all linters, check the generated files, and build the documentation.
     Lint {
-        /// Only this language.
-        language: Option<lint::Language>,
+        /// Only these checks.
+        checks: Vec<lint::Check>,
     },
     /// Show the longest files and functions.
     Measure,
@@ -112,7 +112,7 @@ fn run(task: Task) -> Result<()> {
         Task::Test(arguments) => test::run(&arguments),
         Task::Long(arguments) => long::run(&arguments),
         Task::Tidy => tidy::run(),
-        Task::Lint { language } => lint::run(language),
+        Task::Lint { checks } => lint::run(&checks),
         Task::Measure => measure::run(),
     }
 }

@@ -1,17 +1,15 @@
-//! `cargo xtask test`: runs a tier of tests, from unit tests to a real Kubernetes. [`quick`] runs those of the changed
-//! crates. docs/internals/testing.md describes the tiers and the rings.
+//! `cargo xtask test`: runs a tier of tests, from unit tests to a real Kubernetes. docs/internals/testing.md describes the
+//! tiers and the rings.
 //!
-//! A run keeps all cores busy (docs/internals/design/tests.md#the-time-of-ci). It compiles all [`binaries`] once, makes a
+//! A run begins with the tests of plain `cargo test`, and reports them while it compiles the other [`binaries`]. It makes a
 //! [`selection`] by [`tiers`] and [`needs`], and runs it as [`job`]s in parallel [`lanes`]. It continues after a failure, and
 //! ends with a [`report`].
 
 pub mod binaries;
-mod changes;
 pub mod job;
 mod lanes;
 mod listing;
 mod needs;
-mod quick;
 mod report;
 mod selection;
 pub mod shared_target;
@@ -21,16 +19,13 @@ use std::thread;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use clap::ValueEnum;
 
-use self::changes::Snapshot;
 use self::job::Job;
 use self::lanes::{Lane, Lanes};
 use self::needs::Need;
 use self::report::Report;
 use self::selection::Selection;
 use self::tiers::Tier;
-use crate::lint::Language;
 use crate::{kubernetes, long};
 
 /// The arguments of `cargo xtask test`.
@@ -44,19 +39,12 @@ pub struct Arguments {
     /// Also run the variants of each feature, and record the result in docs/internals/runs.md.
     #[arg(long, group = "choice")]
     full: bool,
-    /// Run only the checks for daily work: tidy, and the lints and the unit, golden and property tests of the crates that
-    /// changed since the tests last passed.
-    #[arg(long, group = "choice")]
-    quick: bool,
-    /// With --quick: test the unchanged crates too.
-    #[arg(long, requires = "quick")]
-    all: bool,
     /// Only install the tools of one need into the cache.
     #[arg(long, group = "choice", value_name = "NEED")]
     install: Option<Need>,
 }
 
-/// The stack size of threads. Clippy compiles without MIR optimizations, which makes frames larger. The default is 2 MiB.
+/// The stack size of threads. Unoptimized code has large frames. The default is 2 MiB.
 pub const STACK_BYTES: usize = 4 << 20;
 
 /// Runs the command.
@@ -77,17 +65,9 @@ pub fn run(arguments: &Arguments) -> Result<()> {
 /// Runs the tests, and returns whether none was left out.
 fn run_tier(arguments: &Arguments, tier: Tier) -> Result<bool> {
     let began = Instant::now();
-    // Taken first, so that a file that is edited during the run counts as untested.
-    let files = Snapshot::take()?;
     let report = Report::default();
     let mut selection = Selection::on_this_machine(tier, &arguments.paths, &report)?;
-    let completed = if arguments.quick {
-        let passed = if arguments.all { Snapshot::default() } else { Snapshot::last_passed() };
-        quick::run(&report, &mut selection, &files, &passed)
-    } else {
-        run_rings(&report, &mut selection)
-    };
-    let outcome = completed.and(report.finish());
+    let outcome = run_rings(&report, &mut selection, began).and(report.finish());
     if outcome.is_ok() {
         println!("\n{} tests passed in {} s", report.tests_passed(), began.elapsed().as_secs());
     }
@@ -95,77 +75,51 @@ fn run_tier(arguments: &Arguments, tier: Tier) -> Result<bool> {
     outcome?;
     let is_ci = std::env::var("CI").is_ok_and(|value| value == "true");
     ensure!(left_out.is_none() || !is_ci, "with CI=true, no test may be left out");
-    if arguments.paths.is_empty() {
-        files.save_as_passed()?;
-    }
     Ok(left_out.is_none())
 }
 
-/// Runs the selected tests of all rings. Failures go to `report`; an error means that no test could run.
-fn run_rings(report: &Report, selection: &mut Selection) -> Result<()> {
-    let compiled = report.phase("lint, compile and install", || {
+/// Runs the selected tests of all rings. Failures go to `report`; an error means that the tests do not compile.
+fn run_rings(report: &Report, selection: &mut Selection, began: Instant) -> Result<()> {
+    let cores = report.phase("compile the cores, the plans and the simulator", || binaries::compile(&[]))?;
+    let first = Lane::of_cores(&cores, selection)?;
+    let all = report.phase("test those, compile the rest and install tools", || {
         thread::scope(|scope| {
             scope.spawn(|| {
-                check_sources(report, selection);
-                check_generated(report, selection);
+                run_cores(&first, report, began);
                 selection.provide_early();
             });
-            binaries::compile(&["--workspace"])
+            binaries::compile_in_background(&["--workspace"])
         })
     })?;
-    ensure!(!compiled.binaries.is_empty(), "cargo reported no test binaries");
-    compiled.report_warnings(report);
-    let lanes = Lanes::of(compiled.binaries, selection)?;
+    let lanes = Lanes::of(all, &cores, selection)?;
     let has_demo = selection.admits_step("demo");
     for finding in selection.unmatched() {
         report.fail("select the tests", &finding);
     }
 
-    thread::scope(|scope| {
-        scope.spawn(|| lanes.background.run(report));
-        report.phase("tests that are sensitive to load", || lanes.sensitive.run(report));
-        report.phase("tests with processes and an API server", || {
-            thread::scope(|scope| {
-                scope.spawn(|| lanes.general.run(report));
-                with_api_server(&lanes.api_server, report);
-                lanes.general.run(report);
-            });
+    report.phase("tests that are sensitive to load", || lanes.sensitive.run(report));
+    report.phase("tests with processes and an API server", || {
+        thread::scope(|scope| {
+            scope.spawn(|| lanes.general.run(report));
+            with_api_server(&lanes.api_server, report);
+            lanes.general.run(report);
         });
-        // Three nodes and their pods keep two cores busy. Beside other suites, a rolling restart took over three minutes.
-        if has_demo || !lanes.end_to_end.is_empty() {
-            report.phase("tests on Kubernetes", || with_kubernetes(has_demo, &lanes.end_to_end, report));
-        }
-        report.phase("the rest of the tests that only compute", || lanes.background.run(report));
     });
+    // Three nodes and their pods keep two cores busy. Beside other suites, a rolling restart took over three minutes.
+    if has_demo || !lanes.end_to_end.is_empty() {
+        report.phase("tests on Kubernetes", || with_kubernetes(has_demo, &lanes.end_to_end, report));
+    }
     Ok(())
 }
 
-/// Runs tidy and the linters.
-fn check_sources(report: &Report, selection: &mut Selection) {
-    // Clippy runs while the tests compile. This only records whether it is missing.
-    selection.admits_step("clippy");
-    if selection.admits_step("tidy") {
-        report.run(&Job::xtask(&["tidy"]));
+/// Runs the tests of plain `cargo test`, and reports them at once.
+fn run_cores(lane: &Lane, report: &Report, began: Instant) {
+    if lane.is_empty() {
+        return;
     }
-    for language in Language::value_variants() {
-        if selection.admits_step(&format!("lint-{language}")) {
-            report.run(&Job::xtask(&["lint", &language.to_string()]));
-        }
-    }
-}
-
-/// Checks the formatting, and the files that other programs generate.
-fn check_generated(report: &Report, selection: &mut Selection) {
-    for (name, job) in [
-        ("fmt", Job::cargo(&["fmt", "--all", "--check"])),
-        ("chart", Job::xtask(&["chart", "--check"])),
-        ("page", Job::xtask(&["console", "--check"])),
-        ("site", Job::xtask(&["docs"])),
-    ] {
-        if selection.admits_step(name) {
-            report.run(&job);
-        }
-    }
+    let verdict = if lane.run(report) { "have passed" } else { "have FAILED" };
+    let (passed, seconds) = (report.tests_passed(), began.elapsed().as_secs());
+    println!("══ the cores, the plans and the simulator {verdict}: {passed} tests passed after {seconds} s");
 }
 
 /// Runs the tests that share a control plane, unless it does not start.

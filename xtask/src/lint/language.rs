@@ -1,14 +1,12 @@
 //! Decides from a file's path and first line which linter is responsible for it.
 
-use std::fmt;
 use std::path::Path;
 
 /// The packages that the root manifest excludes from the workspace.
 const OUTSIDE_THE_WORKSPACE: [&str; 3] = ["fuzz", "tests/clients/rust", "tests/clients/rust-serializer"];
 
 /// A language whose files `cargo xtask lint` checks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
-#[value(rename_all = "lower")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Language {
     Shell,
     Python,
@@ -46,12 +44,6 @@ impl Language {
             "python" | "python3" => Some(Language::Python),
             _ => None,
         })
-    }
-}
-
-impl fmt::Display for Language {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&format!("{self:?}").to_lowercase())
     }
 }
 

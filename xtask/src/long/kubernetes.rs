@@ -120,7 +120,7 @@ impl Tally {
 /// Compiles the workspace, and returns the test binaries that use Kubernetes.
 fn compile() -> Result<impl Iterator<Item = Binary>> {
     packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
-    let binaries = binaries::compile(&["--workspace"])?.binaries;
+    let binaries = binaries::compile(&["--workspace"])?;
     Ok(binaries.into_iter().filter(|binary| [API_SERVER, END_TO_END].contains(&binary.package.as_str())))
 }
 

@@ -46,7 +46,7 @@ pub(super) fn ignored_tests(package: &str, target: &str) -> Result<Command> {
 /// It compiles the workspace with all programs as `cargo xtask test` does, and so compiles nothing after that. A
 /// selection of packages would have other features, and compile the dependencies again.
 pub(super) fn tests(package: &str, target: &str) -> Result<Command> {
-    let mut binaries = binaries::compile(&["--workspace"])?.binaries.into_iter();
+    let mut binaries = binaries::compile(&["--workspace"])?.into_iter();
     let binary = binaries.find(|binary| binary.package == package && binary.target == target);
     let binary = binary.with_context(|| format!("find the tests {target} of {package}"))?;
     let mut command = Job::test(binary).without_time_limit().command()?;

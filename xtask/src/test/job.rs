@@ -27,9 +27,6 @@ static WITH_TIME_LIMIT: LazyLock<&[&str]> = LazyLock::new(|| {
     }
 });
 
-/// A job at the lowest priority may wait a long time for a core, so it has no time limit.
-const AT_LOWEST_PRIORITY: &[&str] = &["nice", "-n", "19"];
-
 /// The duration of a clock tick in `/proc`.
 pub const TICK: Duration = Duration::from_millis(10);
 
@@ -94,11 +91,6 @@ impl Job {
             directory: place::checkout().to_owned(),
             wrapper: &[],
         }
-    }
-
-    /// Makes the job use only the CPU time that other jobs leave.
-    pub fn in_background(self) -> Job {
-        Job { wrapper: AT_LOWEST_PRIORITY, ..self }
     }
 
     /// Lets the job take as long as it needs.
@@ -172,7 +164,7 @@ mod tests {
 
     #[test]
     fn a_failed_job_is_reported_with_both_outputs() {
-        let mut job = Job::in_checkout("a failing", "sh".into(), &["-c"]).in_background();
+        let mut job = Job::in_checkout("a failing", "sh".into(), &["-c"]);
         job.arguments.push("echo one; echo two >&2; exit 3".to_owned());
         let finished = job.start().unwrap().wait().unwrap();
         assert_eq!((finished.status.code(), finished.output.as_str()), (Some(3), "one\ntwo\n"));

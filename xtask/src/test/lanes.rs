@@ -5,17 +5,14 @@ use std::sync::Mutex;
 
 use anyhow::Result;
 
-use super::binaries::{self, Binary};
+use super::binaries::Binary;
 use super::job::Job;
 use super::needs::Need;
 use super::report::Report;
 use super::selection::Selection;
 use crate::console;
 
-/// Tests that compute for a long time and have no deadlines, by the start of their paths.
-const BACKGROUND: &[&str] = &["operator/plan/", "broker/simulation/", "operator/pki/", "lib/core/records/records"];
-
-/// Tests with short timeouts or bounds on real time. They run while nothing else has normal priority.
+/// Tests with short timeouts or bounds on real time. They run while nothing else does.
 const SENSITIVE: &[&str] = &[
     "cli/",
     "lib/client/",
@@ -34,8 +31,6 @@ const SLOWEST: &[&str] = &["tests/clients/", "tests/connect/", "tests/differenti
 /// All lanes.
 #[derive(Default)]
 pub struct Lanes {
-    /// See [`BACKGROUND`].
-    pub background: Lane,
     /// See [`SENSITIVE`].
     pub sensitive: Lane,
     /// The tests that share a control plane. They change its CRDs, so only one binary may run at a time.
@@ -51,12 +46,10 @@ pub struct Lanes {
 pub struct Lane(Mutex<VecDeque<Job>>);
 
 impl Lanes {
-    /// Distributes the selected tests of `binaries`, the examples in doc comments, and the console's journeys.
-    pub fn of(mut binaries: Vec<Binary>, selection: &mut Selection) -> Result<Lanes> {
+    /// Distributes the selected tests of `binaries`, the examples in doc comments, and the console's journeys. It leaves out
+    /// the tests of [`Lane::of_cores`].
+    pub fn of(mut binaries: Vec<Binary>, cores: &[Binary], selection: &mut Selection) -> Result<Lanes> {
         let lanes = Lanes::default();
-        if selection.admits_step("examples") {
-            lanes.background.push(binaries::documentation_tests(&["--workspace"]).in_background());
-        }
         // The console's journeys are among the slowest suites. Compiling the tests has also built the programs.
         let mut journeys = console::journeys()?;
         journeys.retain(|file| selection.admits_step(&format!("journeys/{file}")));
@@ -68,31 +61,48 @@ impl Lanes {
         binaries.sort_by_key(|binary| !is_listed(&binary.prefix(), SLOWEST));
         for binary in binaries {
             let path = binary.prefix();
-            let Some((mut job, needs)) = selection.job(binary)? else { continue };
+            let is_core = cores.iter().any(|core| core.directory == binary.directory);
+            let Some((mut job, needs)) = selection.job(binary, |test| !is_core || !test.needs.is_empty())? else {
+                continue;
+            };
             if needs.contains(&Need::Kubernetes) {
                 // These tests mostly wait for pods.
                 job.arguments.push("--test-threads=4".to_owned());
                 lanes.end_to_end.push(job);
             } else if needs.contains(&Need::ApiServer) {
                 lanes.api_server.push(job);
-            } else if is_listed(&path, BACKGROUND) {
-                lanes.background.push(job.in_background());
             } else if is_listed(&path, SENSITIVE) {
                 lanes.sensitive.push(job);
             } else {
                 lanes.general.push(job);
             }
         }
+        if selection.admits_step("examples") {
+            lanes.general.push(Job::cargo(&["test", "--doc", "--workspace"]));
+        }
         Ok(lanes)
     }
 }
 
 impl Lane {
-    /// Runs jobs until the queue is empty. Several threads may do so at once.
-    pub fn run(&self, report: &Report) {
-        while let Some(job) = self.pop() {
-            report.run(&job);
+    /// Returns a lane with the selected tests of the cores, the plans and the simulator that need only the toolchain.
+    pub fn of_cores(binaries: &[Binary], selection: &mut Selection) -> Result<Lane> {
+        let lane = Lane::default();
+        for binary in binaries {
+            if let Some((job, _)) = selection.job(binary.clone(), |test| test.needs.is_empty())? {
+                lane.push(job);
+            }
         }
+        Ok(lane)
+    }
+
+    /// Runs jobs until the queue is empty, and returns whether all succeeded. Several threads may do so at once.
+    pub fn run(&self, report: &Report) -> bool {
+        let mut is_passed = true;
+        while let Some(job) = self.pop() {
+            is_passed &= report.run(&job);
+        }
+        is_passed
     }
 
     /// Returns whether no job is waiting.

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 
 use super::binaries::Binary;
 use super::job::Job;
-use super::listing;
+use super::listing::{self, Test};
 use super::needs::Need;
 use super::report::Report;
 use super::tiers::{self, Tier, Tiers};
@@ -70,12 +70,12 @@ impl<'r> Selection<'r> {
         self.admits(&format!("step/{ring}"), &path, &[])
     }
 
-    /// Returns the job that runs the selected tests of a binary, if there are any, and their needs.
-    pub fn job(&mut self, binary: Binary) -> Result<Option<(Job, BTreeSet<Need>)>> {
+    /// Returns the job that runs those selected tests of a binary that are `due`, if there are any, and their needs.
+    pub fn job(&mut self, binary: Binary, due: impl Fn(&Test) -> bool) -> Result<Option<(Job, BTreeSet<Need>)>> {
         let ring = binary.folder();
         let prefix = binary.prefix();
         let mut tests = listing::tests(&binary)?;
-        tests.retain(|test| self.admits(&ring, &format!("{prefix}{}", test.name), &test.needs));
+        tests.retain(|test| due(test) && self.admits(&ring, &format!("{prefix}{}", test.name), &test.needs));
         if tests.is_empty() {
             return Ok(None);
         }
