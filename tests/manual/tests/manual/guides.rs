@@ -10,8 +10,8 @@ use crate::kubectl;
 use crate::terminal::Terminal;
 
 const CLUSTER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/examples/kafka-ephemeral.yaml");
-pub(crate) const FOLDERS: [&str; 8] =
-    ["start", "develop", "run", "secure", "observe", "integrate", "features", "migrate"];
+pub(crate) const FOLDERS: [&str; 9] =
+    ["start", "develop", "run", "secure", "observe", "integrate", "features", "migrate", "recipes"];
 /// The pages among the guides that describe no task.
 const OVERVIEWS: [&str; 2] = ["docs/start/comparison.md", "docs/start/concepts.md"];
 /// Pages and a text of the example that `cli/tests/program/scripts.rs` and `operator/plan/tests/plan/gitops.rs` run.
