@@ -1,6 +1,6 @@
 //! Moves the nodes of a cluster to the [release](crate::release) of their templates.
 //!
-//! The restarts are those of any [roll](super::roll). This rule keeps the record, and defers the pods of the earlier
+//! The restarts are those of any [roll]. This rule keeps the record, and defers the pods of the earlier
 //! release while the cluster is less healthy than before, its maintenance window is closed, or its owner holds it.
 
 mod health;
