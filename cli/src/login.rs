@@ -132,6 +132,13 @@ mod tests {
     }
 
     #[test]
+    fn a_generated_file_does_not_change_the_timeout_of_commands() {
+        use ottla_config::client_timeouts::{JAVA_KEY, MILLIS};
+        let (_, settings) = settings_of(&format!("{JAVA_KEY}={MILLIS}")).unwrap();
+        assert_eq!(settings.timeout, Settings::default().timeout);
+    }
+
+    #[test]
     fn what_cannot_be_used_is_named() {
         for (text, words) in [
             ("security.protokol=SSL", "\"security.protokol\" is not supported"),

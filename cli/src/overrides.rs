@@ -104,6 +104,20 @@ mod tests {
     }
 
     #[test]
+    fn the_timeout_of_librdkafka_stands_in_for_that_of_java() {
+        for (file, line, expected) in [
+            ("socket.timeout.ms=1", "client.id=c", Some("1")),
+            ("socket.timeout.ms=", "client.id=c", None),
+            ("socket.timeout.ms=1\nrequest.timeout.ms=2", "client.id=c", Some("2")),
+            ("request.timeout.ms=2", "socket.timeout.ms=3", Some("3")),
+        ] {
+            let properties = applied(file, line).unwrap();
+            assert_eq!(properties.get("request.timeout.ms"), expected, "{file} with {line}");
+            assert!(!properties.contains("socket.timeout.ms"));
+        }
+    }
+
+    #[test]
     fn a_property_without_an_effect_is_refused() {
         for (file, line, words) in [
             ("", "linger.ms=5", "linger.ms has no effect"),

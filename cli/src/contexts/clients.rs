@@ -4,7 +4,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use clap::ValueEnum;
 use ottla_client::{SaslMechanism, Settings};
-use ottla_config::{Properties, jaas};
+use ottla_config::{Properties, client_timeouts, jaas};
 use ottla_keystores::StoreSettings;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
@@ -52,6 +52,7 @@ fn java(stored: &Properties, settings: &Settings) -> Result<Properties> {
         matches!(key.split('.').next(), Some("registry" | "connect" | "kubernetes")) || key == "partitioner"
     };
     let mut all: Properties = stored.iter().filter(|(key, _)| !is_ours(key)).collect();
+    all.set(client_timeouts::JAVA_KEY, timeout(stored));
     // Java needs the module that fits the mechanism, whereas a context works with any.
     if let Some(login) = settings.login.as_ref().filter(|login| login.mechanism == SaslMechanism::Plain) {
         let options = [("username", login.user.as_str()), ("password", login.password.reveal())];
@@ -102,6 +103,7 @@ fn librdkafka(store: &Store, context: &Context, settings: &Settings) -> Result<P
             all.set(key, value);
         }
     }
+    all.set(client_timeouts::LIBRDKAFKA_KEY, timeout(&context.properties));
     if let Some(login) = &settings.login {
         all.set("sasl.mechanisms", login.mechanism.name());
         all.set("sasl.username", &login.user);
@@ -126,6 +128,12 @@ fn librdkafka(store: &Store, context: &Context, settings: &Settings) -> Result<P
         all.set(key, path.to_str().context("the path of the contexts must be UTF-8")?);
     }
     Ok(all)
+}
+
+/// Returns the context's own timeout in milliseconds, or else the recommended one.
+fn timeout(stored: &Properties) -> &str {
+    let own = stored.get(client_timeouts::JAVA_KEY).map(str::trim);
+    own.filter(|millis| !millis.is_empty()).unwrap_or(client_timeouts::MILLIS)
 }
 
 /// Returns the client's certificates and its key in PEM, if it has a key store of any type.

@@ -167,6 +167,20 @@ fn a_context_is_checked_when_it_is_saved_and_read() {
 }
 
 #[test]
+fn other_clients_get_the_recommended_timeout_unless_the_context_has_its_own() {
+    let shell = Shell::new("");
+    shell.run("ottla contexts create a -b k && ottla contexts create b -b k -X socket.timeout.ms=20000");
+    for (options, expected) in [
+        ("a --for java", "request.timeout.ms=10000\n"),
+        ("a --for librdkafka", "socket.timeout.ms=10000\n"),
+        ("b --for java", "request.timeout.ms=20000\n"),
+        ("b --for kcat", "socket.timeout.ms=20000\n"),
+    ] {
+        assert_eq!(shell.run(&format!("ottla contexts client-config {options} | grep timeout")), expected);
+    }
+}
+
+#[test]
 fn a_replaced_context_keeps_only_the_exported_files_that_it_uses() {
     let shell = Shell::new("");
     let certificates = Certificates::create(shell.folder.path()).unwrap();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, bail, ensure};
 use ottla_config::broker::oauth_client::{HANDLER, HANDLERS};
-use ottla_config::{Properties, jaas};
+use ottla_config::{Properties, client_timeouts, jaas};
 
 use crate::Endpoint;
 use crate::support::IDENTIFICATION;
@@ -57,7 +57,8 @@ pub fn usual_name(key: &str) -> &str {
 pub fn concerns_connection(key: &str, value: &str) -> bool {
     let key = usual_name(key);
     let is_checked = [IDENTIFICATION, "ssl.protocol", "ssl.enabled.protocols"].contains(&key);
-    is_checked || key.starts_with("sasl.") || needs_translation(key) || Endpoint::honors(key, value)
+    let is_timeout = key == client_timeouts::LIBRDKAFKA_KEY;
+    is_checked || is_timeout || key.starts_with("sasl.") || needs_translation(key) || Endpoint::honors(key, value)
 }
 
 /// Returns the keys that Java's clients do not have.
@@ -174,6 +175,13 @@ fn lay_over(all: &mut Properties, layer: &Properties) -> Result<()> {
         all.remove(PASSWORD);
     }
     layer.iter().for_each(|(key, value)| all.set(key, value));
+    // These keys are no synonyms, because a file of librdkafka may have both, with different values.
+    if let Some(millis) = all.remove(client_timeouts::LIBRDKAFKA_KEY)
+        && !millis.trim().is_empty()
+        && !layer.contains(client_timeouts::JAVA_KEY)
+    {
+        all.set(client_timeouts::JAVA_KEY, millis);
+    }
     for [key, store, same, other] in PEM {
         let Some(value) = all.remove(key) else { continue };
         all.remove(&format!("{store}.{other}"));

@@ -5,7 +5,7 @@ use std::io::{self, Error};
 use std::path::{Path, PathBuf};
 
 use k8s_openapi::ByteString;
-use ottla_config::Properties;
+use ottla_config::{Properties, client_timeouts};
 use ottla_crds::raw::{Kafka, KafkaUser};
 use ottla_crds::user::UserAuthenticationType;
 use ottla_model::{ObjectKind, names};
@@ -80,6 +80,7 @@ fn configuration(kafka: &Kafka, user: &KafkaUser, entries: &[(String, Vec<u8>)],
     let listener = fitting.min_by_key(ClientListener::is_custom)?;
     let mut lines =
         vec![("bootstrap.servers", listener.bootstrap?), ("security.protocol", listener.protocol.to_owned())];
+    lines.push((client_timeouts::JAVA_KEY, client_timeouts::MILLIS.to_owned()));
     if listener.has_tls {
         lines.push(("ssl.truststore.type", "PEM".to_owned()));
         lines.push(("ssl.truststore.location", place.join(CLUSTER_CA).display().to_string()));

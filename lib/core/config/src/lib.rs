@@ -35,6 +35,7 @@ pub mod bounds;
 pub mod broker;
 pub mod catalogue;
 pub mod claims;
+pub mod client_timeouts;
 pub mod client_zones;
 pub mod describe;
 pub mod diskless;

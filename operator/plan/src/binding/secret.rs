@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use ottla_config::client_timeouts;
 use ottla_crds::Kind;
 use ottla_crds::raw::{KafkaAccess, KafkaUser};
 use ottla_crds::user::UserAuthenticationType;
@@ -37,6 +38,8 @@ pub(super) fn of_listener(listener: &ClientListener) -> Option<Entries> {
     set(&mut entries, &["provider"], "strimzi");
     set(&mut entries, &["bootstrap.servers", "bootstrap-servers", "bootstrapServers"], listener.bootstrap.as_ref()?);
     set(&mut entries, &["security.protocol", "securityProtocol"], listener.protocol);
+    // Strimzi has no such entries. An application takes the one that its client library knows.
+    set(&mut entries, &[client_timeouts::JAVA_KEY, client_timeouts::LIBRDKAFKA_KEY], client_timeouts::MILLIS);
     if listener.has_tls {
         set(&mut entries, &["ssl.truststore.crt"], Some(&listener.certificates).filter(|pem| !pem.is_empty())?);
     }

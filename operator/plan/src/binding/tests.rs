@@ -82,24 +82,26 @@ impl Case {
 }
 
 #[test]
-fn the_secret_has_the_entries_that_strimzi_documents() {
+fn the_secret_has_the_entries_that_strimzi_documents_and_the_timeouts() {
     let mut case = Case::new("streams", "scram-sha-512");
     assert_eq!(case.settle(), "Ready");
     let expected = "bootstrap-servers=scram1 bootstrap.servers=scram1 bootstrapServers=scram1 password=<password> provider=strimzi \
+                    request.timeout.ms=10000 \
                     sasl.jaas.config=<sasl.jaas.config> sasl.mechanism=SCRAM-SHA-512 saslMechanism=SCRAM-SHA-512 \
-                    security.protocol=SASL_SSL securityProtocol=SASL_SSL ssl.truststore.crt=new\\nold\\n type=kafka user=alice username=alice";
+                    security.protocol=SASL_SSL securityProtocol=SASL_SSL socket.timeout.ms=10000 \
+                    ssl.truststore.crt=new\\nold\\n type=kafka user=alice username=alice";
     assert_eq!(case.entries(), expected);
     assert_eq!(case.observed.secrets[0].body["type"], "servicebinding.io/kafka");
 
     let mut case = Case::new("streams", "tls");
     case.settle();
-    assert!(case.entries().contains("Protocol=SSL ssl.keystore.crt=<user.crt> ssl.keystore.key=<user.key> ssl.trust"));
+    let middle = "Protocol=SSL socket.timeout.ms=10000 ssl.keystore.crt=<user.crt> ssl.keystore.key=<user.key> ssl.t";
+    assert!(case.entries().contains(middle));
     case.access.spec.json_mut()["user"] = Value::Null;
     case.settle();
-    assert!(
-        case.entries()
-            .ends_with("=plain provider=strimzi security.protocol=PLAINTEXT securityProtocol=PLAINTEXT type=kafka")
-    );
+    let end = "=plain provider=strimzi request.timeout.ms=10000 security.protocol=PLAINTEXT \
+               securityProtocol=PLAINTEXT socket.timeout.ms=10000 type=kafka";
+    assert!(case.entries().ends_with(end));
 }
 
 #[test]
@@ -108,7 +110,9 @@ fn listeners_in_the_object_form_are_found() {
     let listeners = json!({"plain": {}, "tls": {"authentication": {"type": "tls"}}});
     case.observed.kafka.as_mut().unwrap().spec.json_mut()["kafka"]["listeners"] = listeners;
     assert_eq!(case.settle(), "Ready");
-    assert!(case.entries().contains("=tls provider=strimzi security.protocol=SSL securityProtocol=SSL ssl.truststore"));
+    let middle = "=tls provider=strimzi request.timeout.ms=10000 security.protocol=SSL securityProtocol=SSL \
+                  socket.timeout.ms=10000 ssl.truststore";
+    assert!(case.entries().contains(middle));
 }
 
 #[test]

@@ -72,6 +72,7 @@ fn new_keys_of_both_authorities_restart_nothing_and_shut_nobody_out() {
     let properties = std::fs::read_to_string(&login).unwrap();
     let brokers = properties.lines().find_map(|line| line.strip_prefix("bootstrap.servers=")).unwrap();
     assert_eq!(brokers.split(',').count(), 2);
+    assert!(properties.contains("\nrequest.timeout.ms=10000\n"));
     let way = ["--bootstrap-server", brokers, "--command-config", login.to_str().unwrap()];
     produce(&local, &way, 0..10);
     let (nodes, before) = (local.nodes().unwrap(), files(&folder));
