@@ -34,6 +34,7 @@ pub(super) fn compile(source: &str) -> Result<Expression, String> {
         let example = "such as value.amount > 100";
         return Err(format!("must be 1 to {SOURCE_BYTES_MAX} bytes of CEL, {example}; got {} bytes", source.len()));
     }
+    // The crate's default parser has a cache that hostile input can fill.
     let parser = PrattParser::new().max_recursion_depth(DEPTH_MAX as u16).error_recovery_limit(1);
     let mut tree = parser.parse(source).map_err(|errors| match errors.errors.first() {
         Some(error) => format!("is not valid CEL at column {}: {:.200}", error.pos.1, error.msg),
