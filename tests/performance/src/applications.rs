@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use self::loads::{LOADS, Load, Pace};
 use self::results::Results;
-use self::rig::{Rig, Setup};
+use self::rig::Rig;
 use crate::scenario::settle;
 use crate::server::Whose;
 use crate::{Arguments, page, steady};
@@ -111,8 +111,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<()> {
 
 impl Flags {
     fn wants(&self, load: &Load, side: Side) -> bool {
-        // Kafka's defaults do not depend on the cores.
-        let applies = side != Side::Kafka || !matches!(load.setup, Setup::Cores(_));
+        let applies = side != Side::Kafka || load.is_compared_with_kafka();
         applies && (self.loads.is_empty() || self.loads.iter().any(|name| name == load.name))
     }
 

@@ -17,7 +17,7 @@ pub const TABLES: &str = "internals/measurements.md";
 pub fn update(page: &Path, name: &str, table: &str) -> Result<()> {
     let text = std::fs::read_to_string(page).with_context(|| format!("read {}", page.display()))?;
     let Some(text) = replace(&text, name, table) else {
-        println!("{} has no marked table for {name}; copy the figures by hand", page.display());
+        println!("{} has no marked table for {name}, so the figures are only printed", page.display());
         return Ok(());
     };
     std::fs::write(page, text).with_context(|| format!("write {}", page.display()))

@@ -19,6 +19,13 @@ pub struct Load {
     pub rows: &'static [(Metric, &'static [Goal])],
 }
 
+impl Load {
+    /// Returns whether the load reports [`CPU`], and so is worth running on Kafka.
+    pub fn is_compared_with_kafka(&self) -> bool {
+        self.rows.iter().any(|row| row.0 == CPU)
+    }
+}
+
 /// The rate and the length of a load.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Pace {
@@ -54,25 +61,19 @@ pub enum Goal {
 
 /// The acknowledged records a second.
 pub const RATE: Metric = Metric { key: "rate", name: "rate", unit: "/s" };
-/// The metrics in the chart.
-pub const CHARTED: [Metric; 4] = [RATE, CPU, P99, P999];
+/// The only metric that is compared with Kafka. Three JVMs starve each other on few cores, so their latencies and
+/// highest rates describe the machine, and not Kafka.
+pub const CPU: Metric = Metric { key: "broker_us_per_record", name: "CPU a record", unit: " µs" };
 /// The load whose clients use TLS.
 pub const TLS: &str = "tls";
 
-const CPU: Metric = Metric { key: "broker_us_per_record", name: "CPU a record", unit: " µs" };
 const MESSAGES: Metric = Metric { key: "messages_per_produce", name: "messages a produce", unit: "" };
-const P99: Metric = latency("end_to_end_p99_ms", "p99");
-const P999: Metric = latency("end_to_end_p999_ms", "p99.9");
 
 const TAILED: &[(Metric, &[Goal])] = &[
     (CPU, &[Goal::Beside(Baseline, 0.5), Goal::Beside(Kafka, 0.25)]),
     (latency("end_to_end_p50_ms", "p50"), &[]),
-    (P99, &[Goal::Beside(Kafka, 0.33)]),
-    (P999, &[]),
-    (latency("end_to_end_usual_p999_ms", "usual p99.9"), &[]),
-    (latency("publish_p50_ms", "publish p50"), &[]),
-    (latency("publish_p99_ms", "publish p99"), &[]),
-    (latency("publish_p999_ms", "publish p99.9"), &[]),
+    (latency("end_to_end_p99_ms", "p99"), &[]),
+    (latency("end_to_end_p999_ms", "p99.9"), &[]),
 ];
 
 /// All loads, in the order in which they run. A load that leaves much data or many partitions is late in its cluster.
@@ -131,7 +132,7 @@ pub const LOADS: &[Load] = &[
         setup: Setup::Plain,
         pace: Pace::Search,
         flags: "",
-        rows: &[(RATE, &[Goal::Beside(Baseline, 1.5), Goal::Beside(Kafka, 4.0)])],
+        rows: &[(RATE, &[Goal::Beside(Baseline, 1.5)])],
     },
     Load {
         name: "sessionless",
@@ -147,7 +148,7 @@ pub const LOADS: &[Load] = &[
         setup: Setup::SlowDisks,
         pace: Pace::Search,
         flags: "-topic-config flush.messages=1",
-        rows: &[(RATE, &[Goal::Beside(Baseline, 5.0), Goal::Beside(Kafka, 5.0)])],
+        rows: &[(RATE, &[Goal::Beside(Baseline, 5.0)])],
     },
     Load {
         name: "distant-one",

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::Side;
 use super::chart::Ratio;
-use super::loads::{CHARTED, Goal, LOADS, Metric, RATE};
+use super::loads::{CPU, Goal, LOADS, Metric, RATE};
 use crate::report::short;
 
 /// The client's figures for each load and side.
@@ -63,16 +63,12 @@ impl Results {
 
     /// Returns the comparisons with Kafka, from Ottla's best to its worst.
     pub fn ratios(&self) -> Vec<Ratio> {
-        let rows = LOADS.iter().flat_map(|load| load.rows.iter().map(move |row| (load, row.0)));
-        let ratios = rows.filter(|(_, metric)| CHARTED.contains(metric)).filter_map(|(load, metric)| {
-            let ratio = self.value(load.name, Side::Ottla, metric)? / self.value(load.name, Side::Kafka, metric)?;
-            let ours = self.show(load.name, Side::Ottla, metric)?;
-            let theirs = self.show(load.name, Side::Kafka, metric)?;
-            Some(Ratio {
-                title: format!("{}: {}", load.title, metric.name),
-                lead: if metric == RATE { ratio } else { ratio.recip() },
-                values: format!("{ours} against {theirs}"),
-            })
+        let ratios = LOADS.iter().filter(|load| load.is_compared_with_kafka()).filter_map(|load| {
+            let lead = self.value(load.name, Side::Kafka, CPU)? / self.value(load.name, Side::Ottla, CPU)?;
+            let ours = self.show(load.name, Side::Ottla, CPU)?;
+            let theirs = self.show(load.name, Side::Kafka, CPU)?;
+            let title = format!("{}: {}", load.title, CPU.name);
+            Some(Ratio { title, lead, values: format!("{ours} against {theirs}") })
         });
         let mut ratios: Vec<Ratio> = ratios.filter(|ratio| ratio.lead.is_finite()).collect();
         ratios.sort_by(|one, other| other.lead.total_cmp(&one.lead));
@@ -99,6 +95,9 @@ impl Results {
     }
 
     fn value(&self, load: &str, side: Side, metric: Metric) -> Option<f64> {
+        if side == Side::Kafka && metric != CPU {
+            return None;
+        }
         self.figures.get(&key(load, side))?[metric.key].as_f64()
     }
 }
@@ -115,22 +114,26 @@ mod tests {
     use crate::applications::chart::caption;
 
     #[test]
-    fn saved_results_show_missed_goals_and_the_worst_ratio() {
+    fn saved_results_show_missed_goals_and_compare_only_cpu_time_with_kafka() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("results.json");
         for (load, side, figures) in [
-            ("highest", Side::Kafka, json!({ "rate": 1000, "caveat": "not steady" })),
+            ("highest", Side::Kafka, json!({ "rate": 1000 })),
             ("highest", Side::Ottla, json!({ "rate": 5000 })),
-            ("keyed", Side::Kafka, json!({ "broker_us_per_record": 100 })),
+            ("keyed", Side::Kafka, json!({ "broker_us_per_record": 100, "end_to_end_p99_ms": 70 })),
             ("keyed", Side::Ottla, json!({ "broker_us_per_record": 200 })),
+            ("tls", Side::Kafka, json!({ "broker_us_per_record": 500, "caveat": "not steady" })),
+            ("tls", Side::Ottla, json!({ "broker_us_per_record": 100 })),
         ] {
             Results::open(Some(&file)).unwrap().insert(load, side, figures).unwrap();
         }
         let results = Results::open(Some(&file)).unwrap();
         let rows = "| `keyed` | CPU a record | 100 µs | – | 200 µs | 2.00 × Kafka (**missed: ≤ 0.25**) |\n\
-                    | `highest` | rate | 1000/s (not steady) | – | 5000/s | 5.00 × Kafka (≥ 4) |\n";
+                    | `tls` | CPU a record | 500 µs (not steady) | – | 100 µs | 0.20 × Kafka (≤ 0.25) |\n\
+                    | `highest` | rate | – | – | 5000/s |  |\n";
         assert!(results.table().contains(rows), "{}", results.table());
-        let rows = "| best | keyed, p99 below 50 ms: rate | 5000/s against 1000/s (not steady) | 5.00 × |\n\
+        let rows = "| best | keyed, TLS, three groups: CPU a record \
+                    | 100 µs against 500 µs (not steady) | 5.00 × |\n\
                     | worst | keyed, one group: CPU a record | 200 µs against 100 µs | 0.50 × |\n";
         assert!(caption(&results.ratios()).ends_with(rows));
     }
