@@ -42,6 +42,7 @@ pub enum ExpirationPolicy {
 pub enum AuthorityType {
     Strimzi,
     CertManager,
+    // Strimzi's sources have had both values with and without `.io`.
     #[serde(rename = "strimzi.io")]
     StrimziIo,
     #[serde(rename = "cert-manager.io")]

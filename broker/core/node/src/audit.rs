@@ -1,7 +1,8 @@
 //! Keeps the audit topic: creates it, and brings this broker's queued events to its leader, which runs the `writer`.
 //!
 //! A client can pose as a broker where they share a listener without an authorizer. So the leader takes events only after
-//! their sender has confirmed them at its registered address.
+//! their sender has confirmed them at its registered address. The incarnation id would not do as a password, because it
+//! comes from the same generator as the ids that clients see.
 
 pub(crate) mod marker;
 mod writer;

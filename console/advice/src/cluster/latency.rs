@@ -66,7 +66,8 @@ pub struct SlowRequests {
 }
 
 impl SlowRequests {
-    /// The read-only entry of a broker's configuration that reports them.
+    /// The read-only entry of a broker's configuration that reports them. They are not read from the metrics port,
+    /// because `ottla status` may have no route to it.
     pub const KEY: &str = "ottla.slow.requests";
 
     /// Reads one line of that entry. Returns `None` if it is malformed.

@@ -23,6 +23,7 @@ use crate::call::{
 /// The version of `DefaultPrincipalData`.
 const PRINCIPAL_VERSION: i16 = 0;
 /// The start of its tagged fields if they hold the stamp of a password: one field, the tag 10000, and eight bytes.
+/// A broker forwards the stamp, because only the controller knows at once that the password has been replaced.
 const PASSWORD_FIELD: [u8; 4] = [1, 0x90, 0x4e, 8];
 
 /// Returns whether the API is forwarded: clients send it to brokers, but only the active controller can answer it.
