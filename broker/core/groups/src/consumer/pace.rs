@@ -2,8 +2,8 @@
 //! quiet.
 //!
 //! A member only learns of a change from its next heartbeat, and moving a partition takes one heartbeat from each
-//! owner. Kafka always sends the configured interval, so its rebalances take one or two full intervals. See decision
-//! 0044.
+//! owner. Kafka always sends the configured interval, so its rebalances take one or two full intervals. See
+//! docs/internals/design/coordinators.md#heartbeats.
 
 use ottla_vocabulary::{Duration, MemberId};
 
