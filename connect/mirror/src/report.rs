@@ -163,9 +163,9 @@ impl Report {
     }
 
     /// Records a failure. The subject distinguishes it from other failures at the same time.
-    pub(crate) fn fail(&self, subject: &str, failure: Failure) {
+    pub(crate) fn fail(&self, subject: &str, mut failure: Failure) {
         let mut state = self.state.lock();
-        let failure = Failure { text: state.concealment.apply(&failure.text), ..failure };
+        failure.text = state.concealment.apply(&failure.text);
         let first = || Ongoing { since: Instant::now(), text: String::new(), is_problem: false };
         let ongoing = state.failures.entry(subject.to_owned()).or_insert_with(first);
         let is_problem = ongoing.is_problem || failure.grace <= ongoing.since.elapsed();

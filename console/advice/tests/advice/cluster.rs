@@ -177,7 +177,7 @@ fn groups_and_rights() {
     cases.cluster("a group is stuck", &[PartitionStuck], |facts| behind(facts, 0.01, true, true));
     cases.cluster("a group was not watched", &[TooSlow], |facts| behind(facts, 1.0, true, false));
     cases.cluster("the reader may not see everything", &[], |facts| facts.is_restricted = true);
-    cases.cluster("a running group has no commit", &[ottla_advice::Kind::NobodyReads], |facts| {
+    cases.cluster("a running group has no commit", &[NobodyReads], |facts| {
         behind(facts, 160.0, true, true);
         facts.backlogs[0].value.is_uncommitted = true;
     });
