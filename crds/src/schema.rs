@@ -5,7 +5,7 @@
 
 mod check;
 mod decodable;
-pub(crate) mod derive;
+pub mod derive;
 
 use core::fmt;
 use std::sync::Arc;
@@ -386,6 +386,3 @@ fn render_object(fields: &[Field], is_described: bool, levels: usize) -> Value {
 fn matches(expression: &str, text: &str) -> bool {
     regex_lite::Regex::new(expression).is_ok_and(|expression| expression.is_match(text))
 }
-
-#[cfg(test)]
-mod tests;

@@ -18,7 +18,7 @@ const SHALLOW: &str = "x-ottla-shallow";
 const LOOSE: &str = "x-ottla-loose";
 
 /// Marks a field as [shallow](Field::is_shallow).
-pub(crate) fn shallow(schema: &mut schemars::Schema) {
+pub fn shallow(schema: &mut schemars::Schema) {
     schema.insert(SHALLOW.to_owned(), true.into());
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn loose(schema: &mut schemars::Schema) {
 }
 
 /// Returns the schema of a struct, given its `JsonSchema::json_schema`.
-pub(crate) fn object(describe: fn(&mut SchemaGenerator) -> schemars::Schema) -> Object {
+pub fn object(describe: fn(&mut SchemaGenerator) -> schemars::Schema) -> Object {
     let generate = |settings: SchemaSettings| {
         let mut generator = settings.into_generator();
         let mut root = describe(&mut generator).to_value();

@@ -1,5 +1,7 @@
 //! The types hold every valid resource without loss, and as much of an invalid one as is right.
 
+mod schema;
+
 use kube_core::Resource;
 use ottla_crds::kafka::{Entities, KafkaSpec};
 use ottla_crds::topic::{KafkaTopicSpec, KafkaTopicStatus};

@@ -2,10 +2,10 @@
 
 #![expect(dead_code, reason = "only the schemas of these types are used")]
 
+use ottla_crds::schema::{Schema, derive};
+use ottla_crds::shared::PlainMap;
 use schemars::JsonSchema;
-
-use super::*;
-use crate::shared::PlainMap;
+use serde_json::{Value, json};
 
 #[derive(JsonSchema)]
 struct Sample {
