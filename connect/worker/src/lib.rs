@@ -34,7 +34,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
 
 pub use crate::java::{apply_start_list, find_replication_factor};
-use crate::logging::Levels;
+pub use crate::logging::Levels;
 use crate::membership::Membership;
 use crate::properties::WorkerProperties;
 use crate::rest::Api;

@@ -34,7 +34,7 @@ type Logger = (Level, Option<u64>);
 
 /// The current log levels.
 #[derive(Clone, Debug)]
-pub(crate) struct Levels {
+pub struct Levels {
     loggers: Arc<Mutex<BTreeMap<String, Logger>>>,
     log: Log,
     file: PathBuf,
@@ -42,7 +42,10 @@ pub(crate) struct Levels {
 
 impl Levels {
     /// Starts logging, with the levels of this Log4j file if it exists.
-    pub(crate) fn start(file: PathBuf) -> Result<Levels> {
+    ///
+    /// # Errors
+    /// If this process has started logging before.
+    pub fn start(file: PathBuf) -> Result<Levels> {
         let log = Log::start(std::io::stderr, &LogLevels::default(), LogFormat::Text, Scopes::Unused)?;
         let levels = Levels { loggers: Arc::default(), log, file };
         levels.load(&ottla_text::read_properties(&levels.file, ottla_text::FILE_BYTES_MAX).unwrap_or_default());
@@ -58,20 +61,20 @@ impl Levels {
     }
 
     /// Returns all loggers as the REST API lists them.
-    pub(crate) fn describe(&self) -> Value {
+    pub fn describe(&self) -> Value {
         let loggers = self.loggers.lock();
         let describe = |((level, _), modified): &Logger| json!({ "level": level, "last_modified": modified });
         loggers.iter().map(|(name, logger)| (name.clone(), describe(logger))).collect()
     }
 
     /// Sets the level of a logger and of those below it. Returns their names, or `None` if the level is unknown.
-    pub(crate) fn set(&self, namespace: &str, level: &str) -> Option<Vec<String>> {
+    pub fn set(&self, namespace: &str, level: &str) -> Option<Vec<String>> {
         let now_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
         Some(self.apply(namespace, parse_level(level)?, Some(now_ms)))
     }
 
     /// Replaces all levels with those of a Log4j file.
-    fn load(&self, text: &str) {
+    pub fn load(&self, text: &str) {
         *self.loggers.lock() = CRATES.iter().map(|(package, _)| ((*package).to_owned(), (INFO, None))).collect();
         let file = Log4j::read(&Properties::parse(text).unwrap_or_default(), &|name| std::env::var(name).ok());
         self.log.set_format(if file.is_json { LogFormat::Json } else { LogFormat::Text });
@@ -109,24 +112,4 @@ impl Levels {
 /// Returns the Log4j level of this name.
 pub(crate) fn parse_level(word: &str) -> Option<Level> {
     LEVELS.into_iter().find(|name| name.eq_ignore_ascii_case(word.trim())).zip(log_levels::Level::parse(word))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn levels_come_from_the_file_and_then_from_requests() {
-        let levels = Levels::start(PathBuf::new()).unwrap();
-        levels.load(
-            "rootLogger.level = warn\nlogger.a.name=org.apache.kafka.connect\nlogger.a.level=DEBUG\nlogger.b.level=OFF",
-        );
-        assert!(tracing::enabled!(target: "ottla_mirror", tracing::Level::DEBUG));
-        assert!(!tracing::enabled!(target: "ottla_client", tracing::Level::INFO));
-        assert_eq!(levels.describe()[ROOT], json!({ "level": "WARN", "last_modified": null }));
-        assert_eq!(levels.set("org.apache.kafka.clients", "trace").unwrap(), ["org.apache.kafka.clients"]);
-        assert!(tracing::enabled!(target: "ottla_client", tracing::Level::TRACE));
-        assert!(levels.describe()["org.apache.kafka.clients"]["last_modified"].is_u64());
-        assert_eq!(levels.set(ROOT, "loud"), None);
-    }
 }

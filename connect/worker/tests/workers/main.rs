@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "the support code fails like the tests that call it")]
 
 mod group;
+mod logging;
 mod rest;
 mod rig;
 mod secrets;
