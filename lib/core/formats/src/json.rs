@@ -22,9 +22,6 @@ mod bundle;
 mod data;
 mod outline;
 
-#[cfg(test)]
-mod tests;
-
 use crate::error::{Error, excerpt};
 use crate::limits::{Budget, Limits};
 use crate::reason::{Policy, Reason};

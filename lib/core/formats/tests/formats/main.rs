@@ -1,9 +1,10 @@
-//! Avro and Protobuf through the crate's public interface: tables of cases, hostile input, and laws over generated
-//! schemas with the formats' own Java libraries as witnesses.
+//! Avro, JSON Schema and Protobuf through the crate's public interface: tables of cases, hostile input, and laws over
+//! generated schemas with the formats' own Java libraries as witnesses.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, clippy::disallowed_methods, reason = "these are tests")]
 
 mod avro;
+mod json;
 mod protobuf;
 
 mod data;

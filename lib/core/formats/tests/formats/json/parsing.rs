@@ -1,7 +1,8 @@
 //! Canonical text, the checks on register, and references.
 
+use ottla_formats::{Dependency, Policy, Validation};
+
 use super::{json, parse, parse_with, verdict};
-use crate::{Dependency, Policy, Validation};
 
 #[test]
 fn canonical_text_keeps_the_order_of_keys_and_normalizing_sorts_them() {

@@ -1,7 +1,8 @@
 //! Schemas that are built to exhaust time, memory or the stack, and large ones that must still work.
 
+use ottla_formats::{Error, Limit, Policy, Validation};
+
 use super::{json, parse, parse_with, reasons, verdict};
-use crate::{Error, Limit, Policy, Validation};
 
 fn joined(numbers: impl Iterator<Item = usize>, text: impl Fn(usize) -> String) -> String {
     numbers.map(text).collect::<Vec<_>>().join(",")
@@ -30,7 +31,7 @@ fn long_chains_need_no_stack_and_shared_definitions_are_compared_once() {
 #[test]
 fn nesting_is_compared_up_to_the_limit_and_refused_beyond_it() {
     let nested = |depth| format!("{}{{}}{}", r#"{"not":"#.repeat(depth), "}".repeat(depth));
-    let deepest = parse(&nested(crate::Limits::default().depth_max - 1));
+    let deepest = parse(&nested(ottla_formats::Limits::default().depth_max - 1));
     assert_eq!(verdict(&deepest, &deepest, Policy::Strict), "ok");
     assert!(matches!(
         parse_with(&nested(100_000), &[], Validation::New),

@@ -4,7 +4,7 @@ mod hostile;
 mod laws;
 mod parsing;
 
-use crate::{Budget, Dependency, Error, Format, Limits, Policy, Reason, Schema, Validation};
+use ottla_formats::{Budget, Dependency, Error, Format, Limits, Policy, Reason, Schema, Validation};
 
 /// Expands a short notation to JSON: words need no quotes, and other strings have single ones.
 fn json(short: &str) -> String {
@@ -42,7 +42,7 @@ fn verdict(old: &Schema, new: &Schema, policy: Policy) -> String {
 #[test]
 fn every_row_of_the_table_of_rules_holds() {
     let mut wrong = Vec::new();
-    for row in include_str!("tests/rules.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+    for row in include_str!("json/rules.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let [old, new, expected] = row.split(" | ").map(str::trim).collect::<Vec<_>>()[..] else { panic!("{row}") };
         let (old, new) = (parse(&json(old)), parse(&json(new)));
         let expected = expected.strip_suffix(" unless lenient").map_or((expected, expected), |strict| (strict, "ok"));

@@ -1,10 +1,10 @@
 //! The laws of compatibility on random schemas, with the validator `boon` as a witness.
 
 use fastrand::Rng;
+use ottla_formats::Policy;
 use serde_json::{Value, json};
 
 use super::{parse, reasons};
-use crate::Policy;
 
 /// The changes that Confluent accepts, and so do we, although some old data is no longer valid: a name, the old and the
 /// new schema, and such data. The random schemas avoid them.
