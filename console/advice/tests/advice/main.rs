@@ -3,9 +3,13 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 mod access;
+mod audit;
 mod brokers;
+mod changes;
 mod cluster;
 mod group;
+mod groups;
+mod messages;
 mod services;
 mod topics;
 mod zones;
