@@ -74,7 +74,7 @@ impl LogLevels {
 
 /// An entry that is neither a level nor `logger=level`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct InvalidLevel(String);
+pub struct InvalidLevel(pub String);
 
 impl fmt::Display for InvalidLevel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -103,20 +103,5 @@ impl fmt::Display for LogLevels {
         let others = self.0.iter().filter(|(logger, _)| *logger != ROOT);
         let others = others.map(|(logger, level)| format!("{logger}={}", word(*level)));
         f.write_str(&self.get(ROOT).map(word).into_iter().chain(others).collect::<Vec<_>>().join(","))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_notation_is_read_and_written() {
-        let read = |text: &str| text.parse::<LogLevels>().map(|levels| levels.to_string());
-        assert_eq!(read(" ottla_api=TRACE, Warn,a=fatal,"), Ok("warn,a=error,ottla_api=trace".to_owned()));
-        assert_eq!(read(""), Ok(String::new()));
-        for wrong in ["loud", "a=", "=info", "a=b=info"] {
-            assert_eq!(read(wrong), Err(InvalidLevel(wrong.to_owned())));
-        }
     }
 }

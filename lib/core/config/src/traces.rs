@@ -25,7 +25,7 @@ pub struct TraceConfig {
 
 impl TraceConfig {
     /// Reads the settings, and passes invalid keys with their values to `refuse`. Returns `None` without an endpoint.
-    pub(crate) fn read(properties: &Properties, refuse: &mut impl FnMut(&str, &str)) -> Option<TraceConfig> {
+    pub fn read(properties: &Properties, refuse: &mut impl FnMut(&str, &str)) -> Option<TraceConfig> {
         let mut number = |key: &str, min: u64, default: u64| {
             let Some(text) = properties.get(key) else { return default };
             text.trim().parse().ok().filter(|number| min <= *number).unwrap_or_else(|| {
@@ -44,28 +44,5 @@ impl TraceConfig {
         let shown = if url.contains('@') { "[hidden]" } else { url };
         let endpoint = ServiceUrl::parse(ENDPOINT, &full).inspect_err(|_| refuse(ENDPOINT, shown)).ok()?;
         Some(TraceConfig { endpoint, one_in, client_prefixes, duration_min: Duration::from_millis(duration_ms_min) })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(text: &str) -> (Option<String>, Vec<String>) {
-        let mut refused = Vec::new();
-        let config =
-            TraceConfig::read(&Properties::parse(text).unwrap(), &mut |_, value| refused.push(value.to_owned()));
-        (config.map(|config| config.endpoint.url), refused)
-    }
-
-    #[test]
-    fn a_bare_address_gets_the_standard_path_and_invalid_values_are_refused() {
-        assert_eq!(read("ottla.tracing.endpoint=http://a:4318/").0.unwrap(), "http://a:4318/v1/traces");
-        assert_eq!(read("ottla.tracing.endpoint=https://a/otlp/v1/traces").0.unwrap(), "https://a/otlp/v1/traces");
-        assert_eq!(
-            read("ottla.tracing.endpoint=a:4317\nottla.tracing.one.in=0"),
-            (None, vec!["0".into(), "a:4317".into()])
-        );
-        assert_eq!(read("ottla.tracing.endpoint=http://me:secret@a"), (None, vec!["[hidden]".into()]));
     }
 }

@@ -107,7 +107,8 @@ impl Default for DeliveryRules {
 }
 
 impl OffsetReset {
-    pub(crate) fn parse(text: &str) -> Option<OffsetReset> {
+    /// Parses a value of `share.auto.offset.reset`.
+    pub fn parse(text: &str) -> Option<OffsetReset> {
         match text {
             "latest" => Some(OffsetReset::Latest),
             "earliest" => Some(OffsetReset::Earliest),
@@ -136,17 +137,4 @@ fn number(text: &str, may_have_fraction: bool) -> Option<f64> {
     let (whole, part) = text.split_once('.').filter(|_| may_have_fraction).unwrap_or((text, ""));
     let has_only_digits = whole.bytes().chain(part.bytes()).all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|_| has_only_digits && (1..=18).contains(&whole.len()) && part.len() <= 9)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn durations_are_read_as_java_reads_them() {
-        assert_eq!(duration("P1DT2h3M4.5S"), Some(Duration::from_millis(93_784_500)));
-        for invalid in ["P", "PT", "P1DT", "PT1.5H", "PT-1S", "P1M", "PT1S1H", "1H"] {
-            assert_eq!(duration(invalid), None, "{invalid}");
-        }
-    }
 }

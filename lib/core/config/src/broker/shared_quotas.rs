@@ -114,7 +114,8 @@ pub fn excluded_user(entry: &str) -> Option<&str> {
     entry.trim().strip_prefix("User:").filter(|name| !name.is_empty())
 }
 
-pub(super) fn read(file: &Properties, problems: &mut Vec<ConfigError>, warnings: &mut Warnings) -> SharedQuotaConfig {
+/// Reads the settings. Invalid values are added to `problems`, and keys without effect to `warnings`.
+pub fn read(file: &Properties, problems: &mut Vec<ConfigError>, warnings: &mut Warnings) -> SharedQuotaConfig {
     let mut keys = Keys { properties: file, problems };
     let is_on = keys.flag(ENABLE) == Some(true) || file.get(CLASS).is_some_and(|class| class.trim() == PLUGIN);
     for (name, _) in file.iter().filter(|(name, _)| is_known(name) && *name != ENABLE) {
@@ -156,46 +157,4 @@ fn read_free_space(keys: &mut Keys<'_>) -> Option<FreeSpaceConfig> {
 fn decimal(keys: &mut Keys<'_>, key: &str, max: f64, allowed: &str) -> Option<f64> {
     let parse = |text: &str| text.trim().parse().ok().filter(|number| (0.0..=max).contains(number));
     keys.parse(key, |text| parse(text).ok_or_else(|| allowed.to_owned()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const ON: (&str, &str) = (CLASS, PLUGIN);
-
-    /// Returns the settings, the errors, and the keys with warnings.
-    fn load(entries: &[(&str, &str)]) -> (SharedQuotaConfig, Vec<String>, Vec<String>) {
-        let (mut problems, mut warnings) = (Vec::new(), Warnings::new());
-        let config = read(&entries.iter().copied().collect(), &mut problems, &mut warnings);
-        (config, problems.iter().map(ToString::to_string).collect(), warnings.into_iter().map(|one| one.key).collect())
-    }
-
-    #[test]
-    fn keys_that_are_left_without_the_plugin_limit_nothing() {
-        assert_eq!(load(&[(PRODUCE, "5")]), (SharedQuotaConfig::default(), vec![], vec![PRODUCE.to_owned()]));
-    }
-
-    #[test]
-    fn a_volume_is_low_at_either_limit() {
-        let config = load(&[ON, (AVAILABLE_BYTES, "50"), (AVAILABLE_RATIO, "0.1")]).0.free_space.unwrap();
-        let volumes = [(100, 50), (100, 51), (1000, 100), (1000, 101)];
-        assert_eq!(volumes.map(|(total, free)| config.is_low(total, free)), [true, false, true, false]);
-        assert_eq!(load(&[ON, (AVAILABLE_BYTES, "50"), (INTERVAL, "0")]).0.free_space, None);
-    }
-
-    #[test]
-    fn an_error_names_the_key_the_value_and_the_rule() {
-        for (key, value, rule) in [
-            (PRODUCE, "NaN", RATE),
-            (FETCH, "-1", RATE),
-            (AVAILABLE_BYTES, "5Gi", BYTES),
-            (AVAILABLE_RATIO, "10", SHARE),
-            (VALIDITY, "5m", DURATION),
-            (EXCLUDED, "User:a;b", PRINCIPALS),
-        ] {
-            let expected = format!("Invalid value {value} for configuration {key} (allowed: {rule})");
-            assert_eq!(load(&[ON, (key, value)]).1, [expected]);
-        }
-    }
 }

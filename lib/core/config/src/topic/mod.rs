@@ -331,21 +331,3 @@ fn normalize_retention(topic_key: &str, value: Value) -> Value {
 fn segment_bytes_of_kafka_3(name: &str, text: &str) -> Option<u32> {
     text.trim().parse().ok().filter(|bytes| name == "segment.bytes" && (14..SEGMENT_BYTES_MIN).contains(bytes))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn overrides_from_kafka_3_stay_usable_but_cannot_be_set_anew() {
-        let old: Properties = [("message.format.version", "3.0"), ("segment.bytes", "4096")].into_iter().collect();
-        assert_eq!(TopicConfig::table_defaults().with_overrides(&old).0.segment_bytes, 4096);
-        let is_accepted = |(key, value): (&str, &str)| {
-            let mut new = old.clone();
-            new.set(key, value);
-            validate::validate_topic_configs(&old, &new, &Values::parse(&Properties::new()).0).is_ok()
-        };
-        let changes = [("retention.ms", "5"), ("segment.bytes", "8192"), ("message.format.version", "2.8")];
-        assert_eq!(changes.map(is_accepted), [true, false, false]);
-    }
-}
