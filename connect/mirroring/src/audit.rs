@@ -96,7 +96,8 @@ impl Scope {
         }
     }
 
-    fn contains(&self, producer: ProducerId, offset: Offset) -> bool {
+    /// Returns whether the record that this producer wrote at this offset of the target is audited.
+    pub fn contains(&self, producer: ProducerId, offset: Offset) -> bool {
         let is_copy = offset < self.copied.end && !self.mixed.iter().any(|mixed| mixed.contains(&offset));
         if producer == self.producer || is_copy { self.copied.start <= offset } else { self.returned.contains(&offset) }
     }
@@ -160,104 +161,5 @@ impl Suspects {
     pub fn conclude(&self, scope: &Scope) -> Option<(usize, Offset)> {
         let left = self.missing.values().filter(|(producer, offset)| scope.contains(*producer, *offset));
         Some((left.clone().count(), left.map(|(_, offset)| *offset).min()?))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_records::{BatchBuilder, BatchOptions};
-    use ottla_vocabulary::Timestamp;
-
-    use super::*;
-    use crate::recovery::{Logs, begin_run};
-    use crate::runs::{Page, Run, TopicIds};
-    use crate::sharing::Foreign;
-
-    #[test]
-    fn a_key_stays_suspect_if_its_last_record_is_a_tombstone_that_the_mirror_has_passed() {
-        let missing = [1, 2, 3].map(|key| (key, (ProducerId(1), Offset::ZERO))).into();
-        let mut suspects = Suspects { missing, ..Suspects::default() };
-        for (key, is_passed_tombstone) in [(1, true), (2, false), (2, true), (3, true), (3, false), (4, true)] {
-            suspects.on_record(key, is_passed_tombstone);
-        }
-        assert_eq!(Vec::from_iter(suspects.missing.into_keys()), [1, 2]);
-    }
-
-    #[test]
-    fn expired_records_and_those_that_the_source_never_had_are_not_audited() {
-        let name = ("table".to_owned(), 0);
-        let ids = TopicIds::default();
-        let pages = |runs: &[[i64; 2]]| {
-            let runs =
-                runs.iter().map(|run| Run { source: Offset(run[0]), target: Offset(run[1]), count: 2 }).collect();
-            let (key, value) = Page { ids, number: 0, runs }.encode(&name);
-            let mut pages = Pages::default();
-            pages.replay(&key, &value);
-            pages
-        };
-        let mut own = pages(&[[0, 0], [10, 4]]);
-        let (key, value) = Foreign { topic: ids.target, offsets: Offset(2)..Offset(4) }.encode(&name);
-        own.replay(&key, &value);
-        let logs = Logs { ids, source_start: Offset::ZERO, initial: None, target_end: Offset(6) };
-        let cursor = begin_run(Some(Offset(12)), 1, logs, ProducerId(1)).cursor();
-        let audited = |opposite: Pages, expired| {
-            let scope = Scope::new(&cursor, (&name, &name), (&own, &opposite), Offset(expired));
-            Vec::from_iter((0..8).filter(|offset| scope.contains(ProducerId(2), Offset(*offset))))
-        };
-        assert_eq!(audited(Pages::default(), 0), [0, 1, 4, 5]);
-        assert_eq!(audited(Pages::default(), 11), [5]);
-        assert_eq!(audited(pages(&[[2, 2]]), 0), [0, 1, 2, 3, 4, 5]);
-        assert_eq!(audited(pages(&[[2, 2]]), 3), [3, 4, 5]);
-        let after_kill =
-            Scope::new(&cursor, (&name, &name), (&pages(&[[0, 0], [10, 4]]), &Pages::default()), Offset(9));
-        assert!(!after_kill.contains(cursor.producer, Offset(3)), "no run covers this copy");
-        let missing = [1, 5].map(|key| (key, (cursor.producer, Offset(key as i64)))).into();
-        let suspects = Suspects { missing, ..Suspects::default() };
-        assert_eq!(suspects.conclude(&after_kill), Some((1, Offset(5))), "one original has expired during the audit");
-        let mut shared = pages(&[[10, 4]]);
-        let is_audited = |own: &Pages| {
-            Scope::new(&cursor, (&name, &name), (own, &Pages::default()), Offset::ZERO)
-                .contains(ProducerId(2), Offset(1))
-        };
-        assert!(is_audited(&shared), "an inherited record counts as a copy");
-        let (key, value) = Foreign { topic: ids.target, offsets: Offset(6)..Offset(8) }.encode(&name);
-        shared.replay(&key, &value);
-        assert!(!is_audited(&shared), "the other writer may have written it");
-    }
-
-    #[test]
-    fn a_failback_misses_only_the_tombstones_that_did_not_come_from_the_target() {
-        let name = ("table".to_owned(), 0);
-        let ids = TopicIds::default();
-        let runs = vec![Run { source: Offset::ZERO, target: Offset::ZERO, count: 2 }];
-        let (key, value) = Page { ids, number: 0, runs }.encode(&name);
-        let mut opposite = Pages::default();
-        opposite.replay(&key, &value);
-        let logs = Logs { ids, source_start: Offset::ZERO, initial: None, target_end: Offset(2) };
-        let cursor = begin_run(Some(Offset(3)), 1, logs, ProducerId(1)).cursor();
-        let scope = Scope::new(&cursor, (&name, &name), (&Pages::default(), &opposite), Offset::ZERO);
-        let batch = |base_offset, value: Option<&[u8]>| {
-            let mut builder = BatchBuilder::new(BatchOptions { base_offset, ..BatchOptions::default() });
-            builder.push(Timestamp(5), Some(b"key"), value, &[]);
-            builder.finish().unwrap()
-        };
-        let kept = batch(Offset::ZERO, Some(b"value".as_slice()));
-        let mut decompressor = Decompressor::new();
-        for (offset, is_missed) in [(1, false), (2, true), (3, false)] {
-            let mut suspects = Suspects::default();
-            assert_eq!(suspects.add(&scope, &BatchView::parse(&kept).unwrap(), &mut decompressor).unwrap(), 1);
-            let tombstone = batch(Offset(offset), None);
-            suspects.remove(&scope, &BatchView::parse(&tombstone).unwrap(), Offset(3), &mut decompressor).unwrap();
-            assert_eq!(suspects.conclude(&scope).is_some(), is_missed, "at offset {offset}");
-        }
-    }
-
-    #[test]
-    fn an_audit_waits_only_for_the_transactions_that_hide_the_copies_up_to_the_holes() {
-        let first = Reach { copied: Offset(15), target_end: Offset(5) };
-        let latest = Reach { copied: Offset(19), target_end: Offset(9) };
-        let visible = [4, 5, 9].map(|stable| latest.visible(Some(first), Offset(stable)));
-        assert_eq!(visible, [None, Some(Offset(15)), Some(Offset(19))]);
-        assert_eq!(latest.visible(None, Offset(8)), None);
     }
 }

@@ -114,28 +114,3 @@ fn divide(kind: Kind, key: &str, items: &[String], tasks_max: usize) -> Vec<Conf
 fn task(kind: Kind, index: usize) -> Config {
     Config::from([("task.class".to_owned(), kind.task_class().to_owned()), (TASK_INDEX.to_owned(), index.to_string())])
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_partition_goes_to_exactly_one_task() {
-        let partitions: Vec<PartitionName> = (0..5).map(|number| ("my-topic-1".to_owned(), number)).collect();
-        for (tasks_max, count) in [(1, 1), (2, 2), (9, 5)] {
-            let tasks = source_tasks(&partitions, tasks_max);
-            let mut assigned: Vec<_> = tasks.iter().flat_map(|task| assigned_partitions(task).unwrap()).collect();
-            assigned.sort();
-            assert_eq!((tasks.len(), &assigned), (count, &partitions));
-        }
-        assert!(source_tasks(&[], 3).is_empty());
-    }
-
-    #[test]
-    fn a_class_is_found_by_each_of_its_names() {
-        for name in [Kind::Source.class(), "MirrorSourceConnector", "MirrorSource"] {
-            assert_eq!(Kind::of_class(name), Some(Kind::Source));
-        }
-        assert_eq!(Kind::of_class("com.example.MirrorSourceConnector"), None);
-    }
-}

@@ -45,7 +45,7 @@ pub enum Recovery {
 pub const TARGET_LOSS: &str = "the target has lost acknowledged records; mirroring them again";
 
 /// Starts a new run at the end of the target, and at a position of the source or else at its beginning.
-pub(crate) fn begin_run(position: Option<Offset>, page: i64, logs: Logs, producer: ProducerId) -> Progress {
+pub fn begin_run(position: Option<Offset>, page: i64, logs: Logs, producer: ProducerId) -> Progress {
     // From the beginning, the first run also covers groups whose offsets are before the start of the source.
     let run = Run { source: position.unwrap_or(Offset::ZERO), target: logs.target_end, count: 0 };
     Progress::begin(Cursor {

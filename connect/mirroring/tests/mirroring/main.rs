@@ -4,13 +4,19 @@
 #![allow(clippy::unwrap_used)]
 
 mod arrival;
+mod audit;
+mod concealment;
 mod copier;
 mod failback;
+mod failures;
+mod identical;
 mod java;
+mod kind;
 mod laws;
 mod model;
 mod moving;
 mod settings;
+mod worker;
 
 use ottla_mirroring::Config;
 
