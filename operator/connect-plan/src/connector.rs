@@ -20,8 +20,6 @@ mod requests;
 mod restarts;
 mod sources;
 mod status;
-#[cfg(test)]
-mod tests;
 
 use ottla_crds::mirror_maker2::MirrorStatus;
 use ottla_crds::raw::{KafkaConnector, WorkerResource};
@@ -35,7 +33,7 @@ pub use self::call::{Call, RestError};
 pub use self::diagnosis::{has_failed, instances, summary as trace_summary};
 pub use self::pass::{Pass, Report};
 pub use self::reachability::source_addresses;
-pub use self::redaction::{Redaction, is_native};
+pub use self::redaction::{Redaction, has_secrets, is_native};
 pub use self::requests::still_answered;
 use self::requests::{OffsetsRequest, Requests};
 use self::restarts::Memory;

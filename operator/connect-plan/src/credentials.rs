@@ -164,7 +164,7 @@ pub fn certificates(trusted: &TrustedCertificate, field: &str, references: &mut 
 }
 
 /// Compiles a glob with Java's syntax: `*`, `?`, `[a-z]`, `[!a-z]` and `{a,b}`. Returns `None` if it is malformed.
-fn glob(pattern: &str) -> Option<Regex> {
+pub fn glob(pattern: &str) -> Option<Regex> {
     let (mut expression, mut is_in_group) = (String::new(), false);
     for letter in pattern.chars() {
         match letter {
@@ -206,24 +206,4 @@ fn escape_for_jaas(value: &[u8]) -> Vec<u8> {
         _ => vec![*byte],
     };
     value.iter().flat_map(escape).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn globs_match_whole_keys() {
-        for (pattern, key, is_match) in [
-            ("*.crt", "ca.crt", true),
-            ("*.crt", "ca.crt.old", false),
-            ("*.crt", "cacrt", false),
-            ("ca-?.{crt,pem}", "ca-1.pem", true),
-            ("ca[0-9].crt", "ca7.crt", true),
-            ("ca[!0-9].crt", "ca7.crt", false),
-        ] {
-            assert_eq!(glob(pattern).unwrap().is_match(key), is_match, "{pattern} {key}");
-        }
-        assert!(glob("ca[.crt").is_none());
-    }
 }

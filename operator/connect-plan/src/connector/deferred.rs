@@ -179,16 +179,3 @@ fn is_of_login(message: &str) -> bool {
     let message = message.to_lowercase();
     LOGIN_PHRASES.iter().any(|phrase| message.contains(phrase))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_database_that_is_down_has_not_refused_the_login() {
-        assert!(is_of_login("FATAL: password authentication failed for user \"app\""));
-        for message in ["Login timed out", "the connection is blocked", "cannot read the Secret db-credentials"] {
-            assert!(!is_of_login(message), "{message}");
-        }
-    }
-}

@@ -195,7 +195,7 @@ pub fn is_native(object: &Value) -> bool {
 }
 
 /// Returns whether a configuration refers to a provider, spells a secret out, or gives a mirror foreign code.
-pub(super) fn has_secrets(config: &Value, is_mirror: bool) -> bool {
+pub fn has_secrets(config: &Value, is_mirror: bool) -> bool {
     settings_of(config).any(|(key, value)| {
         // As in Kafka, a placeholder reaches from the first opening to the next brace, and has a colon.
         let mut placeholders = value.split_inclusive('}').filter_map(|part| part.get(part.find("${")?..));

@@ -44,6 +44,20 @@ fn a_refused_login_is_tried_twice_until_something_changes() {
 }
 
 #[test]
+fn a_database_that_is_down_has_not_refused_the_login() {
+    let attempts = |message: &str| {
+        let mut bench = Bench::new(&json!({}));
+        bench.worker.errors.insert("create the connector", refused(400, message));
+        bench.run_until(60);
+        bench.worker.refused
+    };
+    assert_eq!(attempts("FATAL: password authentication failed for user \"app\""), 2);
+    for message in ["Login timed out", "the connection is blocked", "cannot read the Secret db-credentials"] {
+        assert_eq!(attempts(message), 9, "{message}");
+    }
+}
+
+#[test]
 fn a_request_to_change_offsets_does_not_wait_for_a_much_later_stop() {
     for (minutes, expected) in [(5, "stop the connector, reset the offsets"), (30, "stop the connector")] {
         let mut bench = Bench::settled(&json!({}));

@@ -3,7 +3,6 @@
 use k8s_openapi::ByteString;
 
 use super::*;
-use crate::names::SECRET_PROVIDER_CLASS;
 
 const PASSWORD: &str = "${strimzisecrets:streams/db:password}";
 
@@ -145,7 +144,7 @@ fn the_login_that_the_operator_gives_a_mirror_does_not_hide_its_errors() {
     let copied = "${strimzidir:/opt/kafka/credentials:password}";
     for (class, value, is_hidden) in [(mirror, copied, false), (mirror, "${env:PIN}", true), ("a.Sink", copied, true)] {
         let config = json!({"connector.class": class, "source.cluster.sasl.jaas.config": value});
-        assert_eq!(redaction::has_secrets(&config, class == mirror), is_hidden, "{config}");
+        assert_eq!(has_secrets(&config, class == mirror), is_hidden, "{config}");
     }
 }
 

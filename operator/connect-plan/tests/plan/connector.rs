@@ -3,17 +3,21 @@
 mod deferred;
 mod failures;
 mod secrets;
+mod sources;
 
 use std::collections::BTreeMap;
 
+use ottla_connect_plan::connector::*;
+use ottla_connect_plan::model::{AutoRestart, Connector, State};
 use ottla_crds::Kind;
+use ottla_crds::raw::{KafkaConnector, WorkerResource};
 use ottla_model::names::keys;
-use serde_json::json;
-
-use super::*;
-use crate::model::{AutoRestart, State};
+use ottla_model::{Object, ObjectKind};
+use ottla_vocabulary::{Duration, Timestamp};
+use serde_json::{Value, json};
 
 const MINUTE: i64 = 60_000;
+const SECRET_PROVIDER_CLASS: &str = "io.strimzi.kafka.KubernetesSecretConfigProvider";
 const TRACE: &str =
     "ConnectException: no connection\n\tat a.B(B.java)\nCaused by: IOException: refused\n\tat c.D(D.java)";
 
@@ -449,8 +453,13 @@ fn an_unreachable_source_is_named() {
 
 #[test]
 fn changing_one_of_a_mirrors_offset_annotations_makes_a_new_request() {
-    let with =
-        |verb| keys([(requests::OFFSETS, verb), (requests::MIRROR_CONNECTOR, "c"), ("strimzi.io/restart", "true")]);
+    let with = |verb| {
+        keys([
+            ("strimzi.io/connector-offsets", verb),
+            ("strimzi.io/mirrormaker-connector", "c"),
+            ("strimzi.io/restart", "true"),
+        ])
+    };
     assert_eq!(still_answered(&with("list"), &with("list")), with("list"));
     assert_eq!(still_answered(&with("list"), &with("alter")), keys([("strimzi.io/restart", "true")]));
     assert!(still_answered(&with("list"), &BTreeMap::new()).is_empty());
