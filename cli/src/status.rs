@@ -238,7 +238,7 @@ fn text(view: &View, is_running: bool) -> String {
                 _ if node.activity.is_some() => "Downloading",
                 (Some(_), _) => "Failing",
                 (None, true) => "Ready",
-                (None, false) => "Starting",
+                (None, false) => "NotReady",
             };
             [node.name.clone(), node.roles.join(","), word.to_owned(), age(node.since)]
         });
