@@ -29,35 +29,41 @@ const DIFFERENCES: &[Difference] = &[
     (
         "pods",
         |_| true,
-        "StatefulSets run the pods, and the number in a new pod's name can differ from its node id, which confuses \
-         StreamsHub's console. Most labels and annotations change without a restart. A new pod gets \
-         strimzi.io/pod-name only while the operator runs.",
+        "StatefulSets run the pods. The number in a new pod's name can differ from its node id, which confuses \
+         StreamsHub's console. The operator changes most labels and annotations without restarting the pod. A pod that \
+         is created while the operator is down lacks the label strimzi.io/pod-name until the operator is back.",
     ),
     (
         "metrics",
         |_| true,
-        "Metrics are always served, but the JVM's, some of Kafka's and nearly all moving averages are absent. Alerts \
-         and agents that look for Strimzi's containers need a change.",
+        "Brokers serve metrics even without metricsConfig. They lack the JVM's metrics, some of Kafka's metrics, and \
+         nearly all moving averages. Change any alerts and agents that look for Strimzi's containers.",
     ),
-    ("logs", |_| true, "Log lines have other texts. Log levels apply, but Log4j's appenders and patterns do not."),
+    (
+        "logs",
+        |_| true,
+        "Log messages are worded differently. Your log levels apply, but Log4j's appenders and patterns do not.",
+    ),
     (
         "scaling down",
         |_| true,
-        "Removing a broker or its role moves its replicas first, where Strimzi blocks the change. \
-         strimzi.io/remove-node-ids never falls back to other nodes.",
+        "If you remove a broker that has replicas, or take away its broker role, the operator first moves the \
+         replicas. Strimzi blocks such a change. If you set strimzi.io/remove-node-ids, the operator never removes a \
+         node that is not in that list.",
     ),
     (
         "healing",
         |_| true,
-        "The operator moves replicas and leaders by itself, for example off a full disk or a lost broker, unless \
-         ottla.io/healing is propose or off.",
+        "The operator moves replicas and leaders by itself, for example off a full disk or a lost broker. To prevent \
+         that, set the annotation ottla.io/healing to propose or off.",
     ),
     ("drains", |_| true, "An eviction waits until the partitions and the quorum can spare the node."),
     (
         "pools",
         |_| true,
-        "Gaps in node ids and templatedVolumes need the chart's rbac.createPods, and resizing in place \
-         rbac.resizePods. Storage overrides give no new claim its class.",
+        "If a pool has gaps in its node ids or uses templatedVolumes, set rbac.createPods in the chart. To resize pods \
+         without a restart, set rbac.resizePods. New claims do not get a storage class from the field overrides, so \
+         use one pool for each storage class.",
     ),
     (
         "replicas",
@@ -65,9 +71,9 @@ const DIFFERENCES: &[Difference] = &[
             let keys = ["default.replication.factor", "min.insync.replicas"];
             keys.iter().any(|key| cluster.spec.cluster().setting(key).is_none())
         },
-        "New topics get up to three replicas. After the confirmation, three brokers get a min.insync.replicas of 2, \
-         except for topics with two replicas. To prevent that, set default.replication.factor and min.insync.replicas \
-         to 1.",
+        "By default, new topics get up to three replicas. After you confirm the adoption, a cluster of three or more \
+         brokers gets a min.insync.replicas of 2, except for topics with two replicas. To keep Kafka's defaults, set \
+         default.replication.factor and min.insync.replicas to 1.",
     ),
     (
         "deleted topics",
@@ -83,14 +89,15 @@ const DIFFERENCES: &[Difference] = &[
     (
         "old clients",
         |cluster| cluster.version.starts_with("3."),
-        "Unlike Kafka 3, brokers refuse requests from before Kafka 2.1, and by default timestamps more than an hour \
-         ahead.",
+        "Unlike Kafka 3, brokers refuse request versions from before Kafka 2.1. By default, they also refuse records \
+         whose timestamps are more than an hour in the future.",
     ),
     (
         "OPA",
         |cluster| has_default_decision_time(cluster.spec, "OpaAuthorizer", "opa.authorizer.cache.expire.after.seconds"),
-        "Decisions are cached for 20 seconds, so OPA gets more requests. For Strimzi's hour, set expireAfterMs to \
-         3600000, or with type custom opa.authorizer.cache.expire.after.seconds to 3600.",
+        "Brokers cache decisions for 20 seconds, so OPA gets more requests. To cache them for an hour, as Strimzi \
+         does, set expireAfterMs to 3600000. If the authorization has the type custom, set \
+         opa.authorizer.cache.expire.after.seconds to 3600 instead.",
     ),
     (
         "Keycloak",
@@ -98,8 +105,9 @@ const DIFFERENCES: &[Difference] = &[
             let key = "strimzi.authorization.grants.refresh.period.seconds";
             has_default_decision_time(cluster.spec, "KeycloakAuthorizer", key)
         },
-        "Grants are refreshed every 20 seconds, so Keycloak gets more requests. For Strimzi's minute, set \
-         grantsRefreshPeriodSeconds to 60, or with type custom strimzi.authorization.grants.refresh.period.seconds.",
+        "Brokers refresh grants every 20 seconds, so Keycloak gets more requests. To refresh them once a minute, as \
+         Strimzi does, set grantsRefreshPeriodSeconds to 60. If the authorization has the type custom, set \
+         strimzi.authorization.grants.refresh.period.seconds to 60 instead.",
     ),
     (
         "JMX",
@@ -109,61 +117,66 @@ const DIFFERENCES: &[Difference] = &[
     (
         "topics and users",
         |cluster| cluster.spec.entity_operator.is_some(),
-        "The operator serves them, without an entity operator pod. A KafkaTopic has no finalizer: its topic is \
-         deleted a few seconds after it. Retention and denials that a resource omits stay. Without \
-         spec.kafka.authorization, a KafkaUser with ACLs also loses a password that it has: remove the ACLs to keep it.",
+        "The operator manages topics and users itself, so there is no entity operator pod. A KafkaTopic has no \
+         finalizer, so it disappears at once when you delete it. The operator deletes the topic a few seconds later. A \
+         topic keeps a longer retention that its KafkaTopic omits, and a user keeps deny ACLs that its KafkaUser never \
+         listed. If the Kafka lacks spec.kafka.authorization, the password of a KafkaUser with ACLs stops working. To \
+         keep the password valid, remove the ACLs from the KafkaUser.",
     ),
     (
         "Cruise Control",
         |cluster| cluster.spec.cruise_control.is_some(),
-        "The operator rebalances. There is no Cruise Control pod, and no REST API.",
+        "The operator carries out rebalances itself. There is no Cruise Control pod, and no REST API.",
     ),
     (
         "Kafka Exporter",
         |cluster| cluster.spec.kafka_exporter.is_some(),
-        "The brokers serve its metrics. There is no exporter pod.",
+        "The brokers serve Kafka Exporter's metrics themselves. There is no exporter pod.",
     ),
     (
         "tiered storage",
         |cluster| cluster.spec.cluster().tiered_storage.is_some(),
-        "Kafka cannot read what Ottla has offloaded. The plug-in's compression has no effect, and its encryption is \
-         refused.",
+        "Apache Kafka cannot read the segments that Ottla has offloaded. Ottla ignores the plug-in's setting for \
+         compression, and refuses a configuration that turns on its encryption.",
     ),
     (
         "cert-manager",
         |cluster| cluster.spec.cluster_ca.iter().chain(&cluster.spec.clients_ca).any(|one| one.cert_manager.is_some()),
-        "Certificates need the chart's certManager, and are issued again. A user's subject is only CN=<name>.",
+        "Set certManager in the chart. The operator has cert-manager issue the certificates again. The subject of a \
+         user's certificate is only CN=<name>.",
     ),
     (
         "bridges",
         |cluster| cluster.followers.contains(&Kind::KafkaBridge),
-        "A poll that fails or is not confirmed is delivered again. Some errors have other statuses, and all have \
-         other texts.",
+        "If a poll fails, or its consumer times out, the bridge delivers that poll's records again. Some errors have a \
+         different HTTP status, and all error messages are worded differently.",
     ),
     (
         "KafkaAccess",
         |cluster| cluster.has_foreign_access,
-        "Access from another namespace needs the annotation ottla.io/allow-access-from on the Kafka, the KafkaUser \
-         and any Secret that supplies its password.",
+        "If a KafkaAccess is in another namespace, name that namespace in the annotation ottla.io/allow-access-from. \
+         Put the annotation on the Kafka, on the KafkaUser, and on any Secret that supplies the user's password.",
     ),
     (
         "Connect",
         |cluster| cluster.followers.iter().any(|kind| Kind::WORKERS.contains(kind)),
-        "The default image has Kafka Connect 4.3. Workers run in group 1001, \
-         and write only to /tmp and volumes. Their templatedVolumes need rbac.createPods, and resizing in place \
-         rbac.resizePods. Workers need a Role from you for connectors' Secrets. spec.build is built again. \
-         Errors and offsets that may quote a secret need ottla.io/show-plugin-text.",
+        "The default image has Kafka Connect 4.3. Workers run with the Unix group id 1001, and can write only to /tmp \
+         and to volumes. If workers use templatedVolumes, set rbac.createPods in the chart. To resize workers without \
+         a restart, set rbac.resizePods. If a connector reads a Secret, give the workers a Role that allows it. The \
+         operator builds the image of spec.build again. It hides error messages and offsets that may contain a secret, \
+         unless you annotate the resource with ottla.io/show-plugin-text=true.",
     ),
     (
         "mirrors",
         |cluster| cluster.followers.contains(&Kind::KafkaMirrorMaker2),
-        "A mirror runs without Java unless it needs it. Its workers have the same limits as Connect's. A failed \
-         task makes the resource NotReady. Without Java, a permission that the source revokes leaves the target, unless \
-         ottla.revoke.acls is false.",
+        "A mirror runs on Ottla's native workers, unless it uses a feature that needs Java. The limits of Connect's \
+         workers also apply to a mirror's workers. If a task fails, the resource becomes NotReady. If you revoke a \
+         permission in the source, a native mirror also revokes it in the target. To prevent that, set \
+         ottla.revoke.acls to false in the source connector.",
     ),
 ];
 
-/// Returns whether a cluster uses the authorizer `class`, and sets neither the `key` for its decisions' time nor its field.
+/// Returns whether a cluster uses the authorizer `class`, and sets its cache time neither by `key` nor by a field.
 fn has_default_decision_time(spec: &KafkaSpec, class: &str, key: &str) -> bool {
     let cluster = spec.cluster();
     let Some(authorization) = &cluster.authorization else { return false };
