@@ -5,7 +5,7 @@ use std::process::Command;
 
 /// Returns whether the manifest is accepted, and the command's output.
 fn plan(file: &str) -> (bool, String) {
-    let mut command = Command::new(ottla_harness::process::built("ottla-operator").unwrap());
+    let mut command = Command::new(ottla_harness::process::built("ottla-operator").expect("the operator compiles"));
     command.env_clear().args(["plan", "-f"]).arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file));
     let output = command.output().expect("the operator starts");
     (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())
