@@ -330,7 +330,7 @@ impl World {
         }
         let mutant = self.scenario.mutant.map_or(String::new(), |mutant| format!(" --mutant {}", mutant.name()));
         format!(
-            "{events}broken: {}\nagain with: cargo run -p ottla-simulation -- --seed {}{mutant} --trace",
+            "{events}broken: {}\nagain with: cargo run -p ottla-simulation -- --world node --seed {}{mutant} --trace",
             violation.0, self.scenario.seed
         )
     }

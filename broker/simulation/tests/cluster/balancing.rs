@@ -1,4 +1,4 @@
-//! The balancer's executor on clusters with random faults. `cargo xtask long simulation --balancing` runs more seeds.
+//! The balancer's executor on clusters with random faults. `cargo xtask long simulation` runs more seeds.
 
 use ottla_simulation::cluster::balancing::{Mutant, Tally, run};
 

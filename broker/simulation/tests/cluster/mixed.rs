@@ -1,4 +1,4 @@
-//! Clusters whose topics mix their features. `cargo xtask long simulation --mixed` runs more seeds.
+//! Clusters whose topics mix their features. `cargo xtask long simulation` runs more seeds.
 
 use ottla_simulation::cluster::mixed::Meetings;
 use ottla_simulation::cluster::mutant::Mutant;

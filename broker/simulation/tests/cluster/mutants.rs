@@ -1,5 +1,5 @@
 //! Checks that each planted bug is found, starting from the seed that first found it. If seeds change their meaning,
-//! `ottla-simulation --cluster --mutant NAME --seeds 0..10000` finds another.
+//! `ottla-simulation --world cluster --mutant NAME --seed 0 --count 10000` finds another.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

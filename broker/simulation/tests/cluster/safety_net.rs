@@ -1,4 +1,4 @@
-//! The trash and the audit trail among all other features. `cargo xtask long simulation --safety-net` runs more seeds.
+//! The trash and the audit trail among all other features. `cargo xtask long simulation` runs more seeds.
 
 use ottla_simulation::cluster::mixed::Meetings;
 use ottla_simulation::cluster::mutant::Mutant;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_simulation::cluster::trouble::run;
 
-/// The default seeds, about three virtual hours. `cargo xtask long simulation --clusters` runs thousands.
+/// The default seeds, about three virtual hours. `cargo xtask long simulation` runs thousands.
 const SEEDS: Range<u64> = 0..250;
 
 fn seeds() -> Range<u64> {

@@ -1,4 +1,4 @@
-//! Clusters with diskless topics and random faults. `cargo xtask long simulation --diskless` runs more seeds.
+//! Clusters with diskless topics and random faults. `cargo xtask long simulation` runs more seeds.
 
 use std::panic::catch_unwind;
 
