@@ -83,16 +83,16 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     }
     let broker = build::broker_to_measure()?;
     if arguments.tiered {
-        return with_store(&broker, "measure_the_rate_of_a_consumer");
+        return in_cluster(&broker, "tiered", "measure_the_rate_of_a_consumer");
     }
     if arguments.diskless {
         packages::ensure(packages::CLIENTS)?;
-        return with_store(&broker, "diskless::measure::");
+        return in_cluster(&broker, "tiered", "diskless::measure::");
     }
     if arguments.adoption {
-        let status = long::adoption::tests("measure_")?.env("OTTLA_BROKER", broker).status();
-        ensure!(status.context("start the measurement")?.success(), "the measurement failed");
-        return Ok(());
+        packages::ensure(packages::CLIENTS)?;
+        long::prepare::kafka()?;
+        return in_cluster(&broker, "adoption", "measure_");
     }
     if let Some(filter) = &arguments.operator_at_scale {
         return operator_at_scale(&broker, filter);
@@ -169,11 +169,11 @@ fn operator_at_scale(broker: &Path, filter: &str) -> Result<()> {
     Ok(())
 }
 
-/// Runs measurements of `tests/cluster/tests/tiered` with a release broker.
-fn with_store(broker: &Path, filter: &str) -> Result<()> {
+/// Runs measurements of a test binary of `tests/cluster` with a release broker.
+fn in_cluster(broker: &Path, binary: &str, filter: &str) -> Result<()> {
     let mut tests = Command::new(env!("CARGO"));
     tests
-        .args(["test", "--package", "ottla-test-cluster", "--test", "tiered"])
+        .args(["test", "--package", "ottla-test-cluster", "--test", binary])
         .args(["--", filter, "--ignored", "--nocapture", "--test-threads=1"])
         .env("OTTLA_BROKER", broker)
         .current_dir(place::checkout());

@@ -194,13 +194,6 @@ pub fn profile() -> String {
     std::env::var(PROFILE).unwrap_or_else(|_| "release".to_owned())
 }
 
-/// Describes how programs are built, for the record of a run.
-pub fn describe() -> Result<String> {
-    let host = Target::host()?;
-    let except = prebuilt(&host)?.map(|_| format!("; the tests' programs for {}", host.architecture()));
-    Ok(format!("Rust {}, profile {}{}", rustc_property("release")?, profile(), except.unwrap_or_default()))
-}
-
 /// Returns the broker that `OTTLA_BROKER` names, or else builds the release binary.
 ///
 /// # Errors

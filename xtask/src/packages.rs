@@ -101,7 +101,7 @@ pub const KEYCLOAK: &[Package] = &[MAVEN, CURL];
 /// The quick TLS scanner, which the tests run.
 pub const SSLSCAN: Package = package("sslscan", "sslscan --help | grep -e --tls13");
 
-/// The thorough TLS scanner, for `cargo xtask long scanners`.
+/// The thorough TLS scanner, for `cargo xtask long hostile`.
 pub const TESTSSL: Package = package("testssl.sh", "testssl --help");
 
 /// For images, here and in `cargo xtask images`.

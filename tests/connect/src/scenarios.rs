@@ -1,4 +1,4 @@
-//! The list of scenarios, and how a selection of them runs. The numbers are those in docs/internals/testing.md.
+//! The list of scenarios, and how a selection of them runs. The numbers up to 8 follow the topics of Kafka's system tests.
 
 mod api;
 mod bad_input;

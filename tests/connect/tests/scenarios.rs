@@ -26,7 +26,8 @@ fn debezium_keeps_two_databases_identical() {
     check(&["database"]);
 }
 
-/// Runs the lanes in parallel, each first with Apache Kafka's brokers and then with ours. docs/internals/testing.md lists the variables.
+/// Runs the lanes in parallel, with the brokers in `OTTLA_CONNECT_BROKER`, or else first with Apache Kafka's and then with
+/// ours. `OTTLA_CONNECT_SCENARIOS` selects scenarios by name or number, and `OTTLA_CONNECT_SMALL` their small size.
 #[test]
 #[ignore = "takes half an hour; run by `cargo xtask long connect`"]
 fn every_scenario_passes_with_apache_kafkas_brokers_and_with_ours() {

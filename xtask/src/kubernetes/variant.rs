@@ -10,23 +10,18 @@ use super::programs::{self, Family};
 pub const VARIABLE: &str = "OTTLA_KUBERNETES";
 
 /// A kind of local Kubernetes. The default is that of `cargo xtask test`.
-#[derive(clap::Args, Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[allow(clippy::struct_excessive_bools)] // each is an option of the command line
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(clippy::struct_excessive_bools)] // each is a word of the variable
 pub struct Variant {
     /// Use the oldest Kubernetes that the chart accepts. It comes from conda-forge.
-    #[arg(long, conflicts_with = "newest")]
     pub oldest: bool,
     /// Use the newest Kubernetes. It is compiled with Go.
-    #[arg(long)]
     pub newest: bool,
     /// Give nodes, pods and Services only IPv6 addresses.
-    #[arg(long)]
     pub ipv6: bool,
     /// Cache names for 30 s, drop packets to pods that are gone, and let load balancers adopt pods 30 s late.
-    #[arg(long)]
     pub slow: bool,
     /// Enforce NetworkPolicies between pods.
-    #[arg(long)]
     #[serde(default)]
     pub policies: bool,
 }
@@ -37,7 +32,7 @@ impl Variant {
         Self::parse(&std::env::var(VARIABLE).unwrap_or_default())
     }
 
-    /// Returns the words that name this variant, in [`VARIABLE`] and as options.
+    /// Returns the words that name this variant in [`VARIABLE`].
     pub fn words(self) -> Vec<&'static str> {
         let words = [
             (self.oldest, "oldest"),

@@ -8,9 +8,8 @@ use anyhow::{Context, Result, ensure};
 use ottla_harness::ports;
 use ottla_harness::process::Process;
 
-use super::Finding;
 use crate::build::{self, Target};
-use crate::{packages, program, progress};
+use crate::{program, progress};
 
 /// Each is the name of a topic, which the broker compresses with that codec.
 const CODECS: [&str; 5] = ["uncompressed", "gzip", "snappy", "lz4", "zstd"];
@@ -28,15 +27,11 @@ struct Client {
 }
 
 /// Lets each architecture create a data directory, which the other continues and hands back.
-pub(super) fn run() -> Result<Finding> {
-    packages::ensure(&[packages::QEMU])?;
+pub(super) fn run() -> Result<String> {
     let targets = Target::released()?;
-    let exchanged = (0..targets.len()).try_for_each(|first| exchange(targets.iter().cycle().skip(first)));
+    (0..targets.len()).try_for_each(|first| exchange(targets.iter().cycle().skip(first)))?;
     let records = targets.len() * KILLS.len() * CODECS.len() * RECORDS;
-    let figures =
-        format!("{records} records in five codecs and committed offsets survived a stop and a kill, both ways");
-    let input = build::describe()?;
-    Ok(super::install::finding("architectures", &input, exchanged.map(|()| figures)))
+    Ok(format!("{records} records in five codecs and committed offsets survived a stop and a kill, both ways"))
 }
 
 fn exchange<'t>(targets: impl Iterator<Item = &'t Target>) -> Result<()> {

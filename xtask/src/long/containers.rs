@@ -15,8 +15,7 @@ use ottla_harness::{cache, conda};
 use ottla_test_clients::install;
 use tempfile::TempDir;
 
-use super::Finding;
-use crate::{images, packages, place, program, progress};
+use crate::{images, packages, place, program};
 
 const IMAGE: &str = "ottla/kafka";
 const COMPOSE_VERSION: &str = "5.5.1";
@@ -31,23 +30,21 @@ struct Engine {
     path: String,
 }
 
-pub(super) fn run() -> Result<Finding> {
+pub(super) fn ensure_root() -> Result<()> {
     ensure!(rustix::process::geteuid().is_root(), "a container engine needs root");
-    packages::ensure(&[packages::VENV, packages::IPROUTE, packages::IPTABLES])?;
+    Ok(())
+}
+
+pub(super) fn run() -> Result<String> {
     let sources = place::checkout().join("tests/containers");
     let python = install::python_with("testcontainers", &sources.join("requirements.txt"))?;
     let (context, compose) = (images::kafka_context()?, compose()?);
-    let step = progress::step("run containers");
     let engine = Engine::start()?;
     program::run(engine.command("docker").args(["build", "--tag", IMAGE]).arg(context))?;
-    let played = example(&engine, &compose).and_then(|example| {
-        let mut module = engine.command(python);
-        module.arg(sources.join("with_testcontainers.py")).arg(IMAGE).env("TESTCONTAINERS_RYUK_DISABLED", "true");
-        Ok(format!("{example}; {}", program::output(module.env("TESTCONTAINERS_HOST_OVERRIDE", "localhost"))?.trim()))
-    });
-    step.done();
-    let failure = played.as_ref().err().map(|error| format!("{error:#}"));
-    Ok(Finding::new("containers", "one image".to_owned(), played.unwrap_or_default(), failure))
+    let example = example(&engine, &compose)?;
+    let mut module = engine.command(python);
+    module.arg(sources.join("with_testcontainers.py")).arg(IMAGE).env("TESTCONTAINERS_RYUK_DISABLED", "true");
+    Ok(format!("{example}; {}", program::output(module.env("TESTCONTAINERS_HOST_OVERRIDE", "localhost"))?.trim()))
 }
 
 /// Returns the program `docker-compose`. Debian's is too old for the example.

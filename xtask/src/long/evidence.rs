@@ -10,9 +10,10 @@ use std::{fmt, fs};
 use anyhow::{Context, Result, bail, ensure};
 
 use super::Finding;
-use super::catalogue::{self, ENTRIES, Entry};
+use super::catalogue::{self, RUNS};
 use super::coverage::{self, Workspace};
 use super::results::{PAGE, Results, Row, Verdict};
+use super::steps::Run;
 use crate::{place, program};
 
 /// The state of a checkout at one moment.
@@ -26,7 +27,7 @@ pub(super) struct Checkout {
 
 /// The state of a run's row, seen from a commit.
 pub(super) struct Status {
-    pub(super) entry: &'static Entry,
+    pub(super) run: &'static Run,
     pub(super) verdict: Verdict,
     /// The number of commits since the run. `None` if the row has no commit of this history.
     pub(super) age: Option<u64>,
@@ -48,29 +49,27 @@ impl Checkout {
         Ok(checkout)
     }
 
-    pub(super) fn has_uncommitted_changes(&self, entry: &Entry) -> bool {
-        self.workspace.covers_any(entry.folders, &self.uncommitted)
+    pub(super) fn has_uncommitted_changes(&self, run: &Run) -> bool {
+        self.workspace.covers_any(run.folders, &self.uncommitted)
     }
 
     /// Records the result of a run that began in this state, if it is evidence. Returns a message for the user.
     pub(super) fn record(&self, finding: &Finding) -> Result<String> {
-        let Some(entry) = catalogue::find(finding.name) else {
-            return Ok(format!("not recorded: {PAGE} has no row for this variant"));
-        };
-        if self.has_uncommitted_changes(entry) {
+        let run = catalogue::find(finding.name).expect("every run is in the catalogue");
+        if self.has_uncommitted_changes(run) {
             return Ok("not recorded: the run covers files with uncommitted changes".to_owned());
         }
         // Another run may end at the same time. The lock is released when the file is dropped.
         let page = fs::File::open(self.root.join(PAGE)).with_context(|| format!("open {PAGE}"))?;
         page.lock().with_context(|| format!("lock {PAGE}"))?;
         let mut results = self.results()?;
-        let earlier = self.status(entry, &results, &self.commit)?;
+        let earlier = self.status(run, &results, &self.commit)?;
         let verdict = finding.verdict();
         if verdict == Verdict::Shortened && (earlier.verdict == Verdict::Failed || earlier.is_fresh_pass()) {
             return Ok(format!("not recorded: only a full run replaces this row ({earlier})"));
         }
-        let figure = if verdict == Verdict::Failed { finding.seeds.clone() } else { entry.figure(&finding.figures) };
-        results.rows.insert(entry.name.to_owned(), Row { commit: self.commit.clone(), verdict, figure });
+        let figure = finding.figure.clone();
+        results.rows.insert(run.name.to_owned(), Row { commit: self.commit.clone(), verdict, figure });
         fs::write(self.root.join(PAGE), results.to_string()).with_context(|| format!("write {PAGE}"))?;
         Ok(format!("recorded in {PAGE}: {} at {}", verdict.as_str(), self.commit))
     }
@@ -79,7 +78,7 @@ impl Checkout {
     pub(super) fn statuses(&self) -> Result<Vec<Status>> {
         self.ensure_history()?;
         let results = self.results()?;
-        ENTRIES.iter().map(|entry| self.status(entry, &results, &self.commit)).collect()
+        RUNS.iter().map(|run| self.status(run, &results, &self.commit)).collect()
     }
 
     /// Fails unless the page of `commit` has a fresh pass for each run of the release set.
@@ -88,10 +87,10 @@ impl Checkout {
         let page = self.git(&["show", "--end-of-options", &format!("{commit}:{PAGE}")]);
         let results = Results::parse(&page.context("this clone must have the commit of the release")?)?;
         let mut blockers = Vec::new();
-        for entry in ENTRIES.iter().filter(|entry| entry.guards_release()) {
-            let status = self.status(entry, &results, commit)?;
+        for run in RUNS.iter().filter(|run| run.guards_release) {
+            let status = self.status(run, &results, commit)?;
             if !status.is_fresh_pass() {
-                blockers.push(format!("  {}: {status}\n", entry.name));
+                blockers.push(format!("  {}: {status}\n", run.name));
             }
         }
         if blockers.is_empty() {
@@ -99,20 +98,20 @@ impl Checkout {
         }
         bail!(
             "a release needs a fresh, full pass of these long runs:\n{}\
-             Run `cargo xtask long --stale --release --minutes 480`, and commit {PAGE}",
+             Run `cargo xtask long --stale --release --minutes 300`, and commit {PAGE}",
             blockers.concat()
         )
     }
 
-    fn status(&self, entry: &'static Entry, results: &Results, at: &str) -> Result<Status> {
-        let Row { commit, verdict, .. } = results.rows.get(entry.name).cloned().unwrap_or_default();
+    fn status(&self, run: &'static Run, results: &Results, at: &str) -> Result<Status> {
+        let Row { commit, verdict, .. } = results.rows.get(run.name).cloned().unwrap_or_default();
         if self.git(&["merge-base", "--is-ancestor", &commit, at]).is_err() {
-            return Ok(Status { entry, verdict, age: None, is_fresh: false });
+            return Ok(Status { run, verdict, age: None, is_fresh: false });
         }
         let age = self.git(&["rev-list", "--count", &format!("{commit}..{at}")])?.trim().parse()?;
         let changed = self.git(&["diff", "--name-only", "-z", "--no-renames", &commit, at, "--"])?;
         let changed: Vec<String> = changed.split_terminator('\0').map(str::to_owned).collect();
-        Ok(Status { entry, verdict, age: Some(age), is_fresh: !self.workspace.covers_any(entry.folders, &changed) })
+        Ok(Status { run, verdict, age: Some(age), is_fresh: !self.workspace.covers_any(run.folders, &changed) })
     }
 
     fn ensure_history(&self) -> Result<()> {

@@ -8,56 +8,49 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use ottla_harness::quick_start::QuickStart;
 
-use super::{Finding, listen};
+use super::show;
 use crate::build::{self, Target};
 use crate::release::rehearsal::Rehearsal;
-use crate::{dist, packages, place, program};
+use crate::{dist, place, program};
 
 const RECORDS: u32 = 1_000_000;
 
 /// Runs `./quick-start` in a new clone of the last commit, and then writes a million records with its program.
-pub(super) fn quick_start() -> Result<Finding> {
+pub(super) fn quick_start() -> Result<String> {
     let folder = tempfile::tempdir().context("make a folder")?;
     let clone = folder.path().join("clone");
     program::run(Command::new("git").args(["clone", "--quiet"]).arg(place::checkout()).arg(&clone))?;
     // Bash reports the time of the script and of the compilers that it waited for.
     let mut script = Command::new("bash");
-    script.args(["-c", "time ./quick-start"]).env("TIMEFORMAT", "took %0R s, with %0U + %0S s of CPU time");
-    script.env_remove("CARGO_TARGET_DIR").current_dir(&clone);
-    let (times, failure) = listen(&mut script, "quick-start", "./quick-start", |line| line.starts_with("took "))?;
+    script.args(["-c", "time ./quick-start"]).env("TIMEFORMAT", "%0R seconds in all, %0U + %0S of CPU time");
+    let started = show(script.env_remove("CARGO_TARGET_DIR").current_dir(&clone));
     let programs = clone.join("target/quick");
     let stopped = program::run(Command::new(programs.join("ottla")).arg("down").current_dir(&clone));
-    let played = match failure {
-        Some(failure) => Err(anyhow::anyhow!(failure)),
-        None => stopped.and_then(|()| play(&programs)),
-    };
-    Ok(finding("quick-start", "a new clone", played.map(|figures| format!("{}; {figures}", times.concat()))))
+    started.and(stopped)?;
+    play(&programs)
 }
 
 /// Installs the last commit's `ottla` with cargo, which clones this checkout.
-pub(super) fn with_cargo() -> Result<Finding> {
+pub(super) fn with_cargo() -> Result<String> {
     let folder = tempfile::tempdir().context("make a folder")?;
     let mut install = Command::new(env!("CARGO"));
     install.args(["install", "--locked", "--git", &format!("file://{}", place::checkout().display()), "ottla-cli"]);
-    install.args(["--profile", &build::profile(), "--root"]).arg(folder.path()).current_dir(&folder);
-    let (_, failure) = listen(&mut install, "install", "cargo install", |_| false)?;
-    let played = failure.map_or_else(|| play(&folder.path().join("bin")), |failure| Err(anyhow::anyhow!(failure)));
-    Ok(finding("install", &format!("profile {}", build::profile()), played))
+    show(install.args(["--profile", &build::profile(), "--root"]).arg(folder.path()).current_dir(&folder))?;
+    play(&folder.path().join("bin"))
 }
 
 /// Builds the archive as `cargo xtask dist` does, and unpacks it.
-pub(super) fn from_archive() -> Result<Finding> {
+pub(super) fn from_archive() -> Result<String> {
     let archive = dist::program_archive(&Target::host()?)?;
     let folder = tempfile::tempdir().context("make a folder")?;
     let mut tar = Command::new("tar");
     program::run(tar.args(["--extract", "--strip-components=1", "--file"]).arg(archive).current_dir(&folder))?;
-    let played = look_up_on_newer_debian(&folder.path().join("ottla")).and_then(|()| play(folder.path()));
-    Ok(finding("archive", &format!("profile {}", build::profile()), played))
+    look_up_on_newer_debian(&folder.path().join("ottla"))?;
+    play(folder.path())
 }
 
 /// Checks that the static program survives name lookups on a host whose NSS modules belong to another glibc.
 fn look_up_on_newer_debian(ottla: &Path) -> Result<()> {
-    packages::ensure(&[packages::MMDEBSTRAP])?;
     let root = tempfile::tempdir().context("make a folder")?;
     let mut unpack = Command::new("mmdebstrap");
     program::run(unpack.args(["--variant=extract", "--include=libnss-myhostname", "trixie"]).arg(root.path()))?;
@@ -73,22 +66,18 @@ fn look_up_on_newer_debian(ottla: &Path) -> Result<()> {
 }
 
 /// Builds a release with a new key, publishes it on loopback, verifies it, and installs its program.
-pub(super) fn from_release() -> Result<Finding> {
+pub(super) fn from_release() -> Result<String> {
     let (rehearsal, folder) = (Rehearsal::start()?, place::target().join("dist-rehearsal"));
     dist::build(&folder, &Target::released()?, rehearsal.registry.clone(), Some(rehearsal.signer()?))?;
-    let rehearse = || {
-        rehearsal.publish(&folder, false)?;
-        for image in ["broker", "operator", "connect", "mirror", "http", "kafka"] {
-            rehearsal.verify_image(image)?;
-        }
-        rehearsal.verify_chart()?;
-        rehearsal.download()?;
-        let began = Instant::now();
-        let _cluster = QuickStart::play(&rehearsal.install(&[])?)?;
-        let took = began.elapsed();
-        Ok(format!("six images, the chart and the files verified; {took:.1?} from the download to the first records"))
-    };
-    Ok(finding("release", &build::describe()?, rehearse()))
+    rehearsal.publish(&folder, false)?;
+    let images = ["broker", "operator", "connect", "mirror", "http", "kafka"];
+    for image in images {
+        rehearsal.verify_image(image)?;
+    }
+    rehearsal.verify_chart()?;
+    rehearsal.download()?;
+    let _cluster = QuickStart::play(&rehearsal.install(&[])?)?;
+    Ok(format!("{} images, the chart and the files verified", images.len()))
 }
 
 /// Runs the three commands with the `ottla` in `programs`, and times a million more records.
@@ -101,10 +90,4 @@ fn play(programs: &Path) -> Result<String> {
     let read = began.elapsed() - written;
     ensure!(last.trim() == RECORDS.to_string(), "the last record must be {RECORDS}; got {last:?}");
     Ok(format!("the three commands passed; {RECORDS} records were written in {written:.1?} and read in {read:.1?}"))
-}
-
-/// Records the figures of a run, or its failure.
-pub(super) fn finding(name: &'static str, input: &str, played: Result<String>) -> Finding {
-    let failure = played.as_ref().err().map(|error| format!("{error:#}"));
-    Finding::new(name, input.to_owned(), played.unwrap_or_default(), failure)
 }

@@ -80,7 +80,7 @@ fn parse_row(line: &str) -> Option<(String, Row)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::long::catalogue::ENTRIES;
+    use crate::long::catalogue::RUNS;
     use crate::place;
 
     #[test]
@@ -88,7 +88,7 @@ mod tests {
         let page = std::fs::read_to_string(place::checkout().join(PAGE)).unwrap();
         let results = Results::parse(&page).unwrap();
         assert_eq!(results.to_string(), page);
-        assert_eq!(Vec::from_iter(results.rows.keys()), Vec::from_iter(ENTRIES.iter().map(|entry| entry.name)));
+        assert_eq!(Vec::from_iter(results.rows.keys()), Vec::from_iter(RUNS.iter().map(|run| run.name)));
     }
 
     #[test]

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 
-use super::catalogue::Entry;
 use super::evidence::{Checkout, Status};
 use super::results::Verdict;
+use super::steps::Run;
 
 /// The options of `cargo xtask long` without the name of a run.
 #[derive(clap::Args)]
@@ -27,20 +27,20 @@ pub(super) struct Options {
 pub(super) fn run(options: &Options) -> Result<()> {
     let checkout = Checkout::observe()?;
     let mut stale = checkout.statuses()?;
-    stale.retain(|status| !status.is_fresh_pass() && (!options.release || status.entry.guards_release()));
+    stale.retain(|status| !status.is_fresh_pass() && (!options.release || status.run.guards_release));
     stale.sort_by_key(|status| Reverse(status.age.unwrap_or(u64::MAX)));
     list(&stale);
     let Some(minutes) = options.minutes else { return Ok(()) };
     ensure!(
-        !stale.iter().any(|status| checkout.has_uncommitted_changes(status.entry)),
+        !stale.iter().any(|status| checkout.has_uncommitted_changes(status.run)),
         "runs of uncommitted code are not recorded; commit these files first: {}",
         checkout.uncommitted.join(", ")
     );
     let xtask = std::env::current_exe().context("find xtask's own file")?;
-    repeat(&stale, Duration::from_secs(minutes.saturating_mul(60)), |entry| {
-        println!("\n$ cargo xtask {}", entry.arguments().join(" "));
+    repeat(&stale, Duration::from_secs(minutes.saturating_mul(60)), |run| {
+        println!("\n$ cargo xtask {}", run.arguments().join(" "));
         let began = Instant::now();
-        let exit = Command::new(&xtask).args(entry.arguments()).status().context("start xtask")?;
+        let exit = Command::new(&xtask).args(run.arguments()).status().context("start xtask")?;
         Ok((exit.success(), began.elapsed()))
     })
 }
@@ -52,9 +52,8 @@ fn list(stale: &[Status]) {
     }
     println!("{:28}{:9}{:>7}  LATEST RESULT", "RUN", "RELEASE", "MINUTES");
     for status in stale {
-        let release = if status.entry.guards_release() { "needed" } else { "" };
-        let minutes = status.entry.minutes.map_or("manual".to_owned(), |minutes| minutes.to_string());
-        println!("{:28}{release:9}{minutes:>7}  {status}", status.entry.name);
+        let release = if status.run.guards_release { "needed" } else { "" };
+        println!("{:28}{release:9}{:>7}  {status}", status.run.name, status.run.minutes);
     }
 }
 
@@ -64,24 +63,24 @@ fn list(stale: &[Status]) {
 fn repeat(
     stale: &[Status],
     mut remaining: Duration,
-    mut perform: impl FnMut(&Entry) -> Result<(bool, Duration)>,
+    mut perform: impl FnMut(&Run) -> Result<(bool, Duration)>,
 ) -> Result<()> {
     let mut failed = Vec::new();
     let mut skipped = Vec::new();
-    for Status { entry, verdict, .. } in stale {
+    for Status { run, verdict, .. } in stale {
         if *verdict == Verdict::Failed {
             // With other seeds the run might pass, which would erase a failure that nobody has fixed.
-            failed.push(entry.name);
-        } else if entry.minutes.is_some_and(|minutes| minutes * 60 <= remaining.as_secs()) {
-            let (has_passed, took) = perform(entry)?;
+            failed.push(run.name);
+        } else if run.minutes * 60 <= remaining.as_secs() {
+            let (has_passed, took) = perform(run)?;
             remaining = remaining.saturating_sub(took);
-            failed.extend((!has_passed).then_some(entry.name));
+            failed.extend((!has_passed).then_some(run.name));
         } else {
-            skipped.push(entry.name);
+            skipped.push(run.name);
         }
     }
     if !skipped.is_empty() {
-        println!("\nSkipped, because they need more time or arguments: {}", skipped.join(", "));
+        println!("\nSkipped, because they need more time: {}", skipped.join(", "));
     }
     ensure!(failed.is_empty(), "these runs have failed; fix them, or repeat them by name: {}", failed.join(", "));
     Ok(())
@@ -90,26 +89,26 @@ fn repeat(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::long::catalogue::USUAL;
 
     #[test]
     fn repeating_continues_after_a_failure_and_skips_runs_that_do_not_fit() {
         let stale = [
-            ("unfixed", Some(1), true),
-            ("failing", Some(10), false),
-            ("manual", None, false),
-            ("long", Some(11), false),
-            ("short", Some(10), false),
-            ("late", Some(1), false),
+            ("unfixed", 1, true),
+            ("failing", 10, false),
+            ("long", 11, false),
+            ("short", 10, false),
+            ("late", 1, false),
         ]
         .map(|(name, minutes, has_failed)| {
-            let entry = Box::leak(Box::new(Entry { name, minutes, unit: "", folders: &[] }));
+            let run = Box::leak(Box::new(Run { name, minutes, ..USUAL }));
             let verdict = if has_failed { Verdict::Failed } else { Verdict::Passed };
-            Status { entry, verdict, age: Some(1), is_fresh: false }
+            Status { run, verdict, age: Some(1), is_fresh: false }
         });
         let mut performed = Vec::new();
-        let result = repeat(&stale, Duration::from_mins(20), |entry| {
-            performed.push(entry.name);
-            Ok((entry.name != "failing", Duration::from_mins(10)))
+        let result = repeat(&stale, Duration::from_mins(20), |run| {
+            performed.push(run.name);
+            Ok((run.name != "failing", Duration::from_mins(10)))
         });
         assert_eq!(performed, ["failing", "short"]);
         assert!(result.unwrap_err().to_string().ends_with(": unfixed, failing"));

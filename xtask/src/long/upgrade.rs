@@ -1,4 +1,4 @@
-//! `cargo xtask long upgrade`: builds the programs of the last release, and runs `tests/end-to-end/tests/upgrade.rs` with them.
+//! Builds the programs of an earlier release, for the long run `upgrade` and for benchmarks.
 //!
 //! A commit never changes, so its sources and programs stay in the cache, and a second run compiles neither.
 
@@ -9,41 +9,21 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use ottla_harness::cache;
 
-use super::programs::ignored_tests;
-use super::{Finding, cargo, listen};
-use crate::{build, packages, place, program, progress};
-
-/// The commit of the last release.
-const RELEASE: &str = "288e41c5";
-
-/// Ends the last line of each test, after the number of its records.
-const ARRIVED: &str = " records arrived once";
+use super::cargo;
+use super::steps::Variables;
+use crate::{build, place, program, progress};
 
 const PROGRAMS: [&str; 2] = ["ottla-broker", "ottla-operator"];
 
 /// Stands for the profile if `OTTLA_PROFILE` names none.
 const UNOPTIMIZED: &str = "unoptimized";
 
-/// The arguments of `upgrade`.
-#[derive(clap::Args)]
-pub(super) struct Arguments {
-    /// The commit or the tag of an earlier release.
-    #[arg(long, default_value = RELEASE)]
-    from: String,
-}
-
-pub(super) fn run(Arguments { from }: &Arguments) -> Result<Finding> {
+/// Builds the release in `OTTLA_UPGRADE_FROM`, and names its folders for the tests.
+pub(super) fn prepare(variables: &mut Variables) -> Result<()> {
     let profile = std::env::var(build::PROFILE).unwrap_or_else(|_| UNOPTIMIZED.to_owned());
-    let (sources, programs) = built(from, &profile)?;
-    packages::ensure(&[packages::CLIENTS, packages::CONNECT_IMAGE].concat())?;
-    let mut tests = ignored_tests("ottla-test-end-to-end", "--test upgrade")?;
-    // Each test replaces the operator.
-    tests.arg("--test-threads=1").env("OTTLA_EARLIER_SOURCES", sources).env("OTTLA_EARLIER_PROGRAMS", programs);
-    let what = format!("clusters of {from} and of this checkout");
-    let (lines, failure) = listen(&mut tests, "upgrade", &what, |line| line.ends_with(ARRIVED))?;
-    let records: u64 = lines.iter().filter_map(|line| records_in(line)).sum();
-    let finding = Finding::new("upgrade", format!("from {from}, {profile}"), format!("{records}{ARRIVED}"), failure);
-    Ok(finding.shortened_if(from != RELEASE))
+    let (sources, programs) = built(&variables["OTTLA_UPGRADE_FROM"].to_string_lossy(), &profile)?;
+    variables.extend([("OTTLA_EARLIER_SOURCES", sources.into()), ("OTTLA_EARLIER_PROGRAMS", programs.into())]);
+    Ok(())
 }
 
 /// Builds a release, and returns the folders of its sources and its programs.
@@ -53,15 +33,11 @@ pub(super) fn run(Arguments { from }: &Arguments) -> Result<Finding> {
 pub fn built(from: &str, profile: &str) -> Result<(PathBuf, PathBuf)> {
     let commit =
         program::output(git().args(["rev-parse", "--verify", "--end-of-options", &format!("{from}^{{commit}}")]));
-    let commit = commit.with_context(|| format!("--from: must be a commit of this clone; got {from}"))?;
+    let commit = commit.with_context(|| format!("the earlier release must be a commit of this clone; got {from}"))?;
     let folder = cache::folder(&format!("released/{}", commit.trim()))?;
     let sources = cached(folder.join("sources"), |into| extract(commit.trim(), into))?;
     let programs = cached(folder.join(profile), |into| compile(&sources, profile, into))?;
     Ok((sources, programs))
-}
-
-fn records_in(line: &str) -> Option<u64> {
-    line.strip_suffix(ARRIVED)?.rsplit(' ').next()?.parse().ok()
 }
 
 /// Returns `folder`, and fills it first if it is missing. An interrupted run never leaves it incomplete.

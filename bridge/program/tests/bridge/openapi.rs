@@ -5,7 +5,7 @@ use ottla_test_clients::schemathesis;
 use crate::rig::Rig;
 
 #[test]
-#[ignore = "run it with `cargo xtask long schemathesis`"]
+#[ignore = "run it with `cargo xtask long http`"]
 fn schemathesis_finds_nothing() {
     let rig = Rig::start("");
     // By default, the bridge answers 500 wherever Strimzi's does, for example to an invalid topic name.

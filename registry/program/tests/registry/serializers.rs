@@ -18,7 +18,7 @@ async fn serializers_exchange_records_while_schemas_evolve() {
 }
 
 #[tokio::test]
-#[ignore = "compiles a Rust client; run it with `cargo xtask long serializers`"]
+#[ignore = "compiles a Rust client; run it with `cargo xtask long http`"]
 async fn in_five_languages() {
     exchange(&[Language::Rust, Language::Python, Language::Java, Language::JavaScript, Language::Go]).await;
 }

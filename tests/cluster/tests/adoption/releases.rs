@@ -19,7 +19,7 @@ const UPGRADED: &[&str] = &[
 macro_rules! clusters {
     ($($name:ident: $jars:ident, $is_combined:literal, $format:expr;)*) => {$(
         #[test]
-        #[ignore = "cargo xtask long adoption"]
+        #[ignore = "cargo xtask long adoption, or adoption-older"]
         fn $name() {
             let name = stringify!($name).trim_start_matches("long_").replacen('_', ".", 1).replace('_', ", ");
             println!("Kafka {name}: {}", there_and_back(Program::ApacheKafkaOf(Jars::$jars), $is_combined, $format));

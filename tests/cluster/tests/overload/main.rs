@@ -1,6 +1,6 @@
 //! One user overloads three brokers under an enforced memory limit, while another keeps working.
 //!
-//! `cargo xtask long overload` runs [`in_full`], which also judges times, and records the lines that begin with `result:`.
+//! `cargo xtask long overload` runs [`in_full`], which also judges times.
 
 #![expect(clippy::print_stdout, reason = "the long run prints its table")]
 

@@ -1,7 +1,7 @@
 //! The defaults are safe: a pod of another namespace reads no record, schema, secret or topic name, and a deleted disk loses
 //! nothing. A pod of the cluster's own namespace makes the same requests, which shows that they work.
 //!
-//! Connections are blocked only in `cargo xtask long kubernetes --policies`. Other runs check the logins and the disk.
+//! Connections are blocked only in `cargo xtask long kubernetes-newest`. Other runs check the logins and the disk.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

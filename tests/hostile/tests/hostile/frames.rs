@@ -29,7 +29,7 @@ fn hostile_frames_harm_neither_the_broker_nor_an_honest_client() {
 }
 
 #[test]
-#[ignore = "part of `cargo xtask long hostile-frames`"]
+#[ignore = "part of `cargo xtask long hostile`"]
 fn in_full() {
     let (calm, attacked) = attack(200_000);
     assert!(attacked < 2 * calm, "the p99 rose from {calm:?} to {attacked:?}");

@@ -17,7 +17,7 @@ fn unfinished_logins_are_closed_at_their_deadline_while_honest_clients_log_in() 
 }
 
 #[test]
-#[ignore = "part of `cargo xtask long half-open`"]
+#[ignore = "part of `cargo xtask long hostile`"]
 fn in_full() {
     let Times { opening, longest_life, slowest_login } = attack(10_000);
     assert!(opening < DEADLINE, "the connections were never all open at once");

@@ -1,7 +1,6 @@
 //! Short runs of the fuzz targets, and attacks on a running broker.
 //!
-//! Tests marked `ignored` are the full versions, which also judge times; `cargo xtask long` runs them and records the lines that
-//! begin with `result:`.
+//! Tests marked `ignored` are the full versions, which also judge times; `cargo xtask long hostile` runs them.
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by it")]
 #![expect(clippy::print_stdout, reason = "long runs record the results")]

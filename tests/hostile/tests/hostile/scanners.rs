@@ -15,7 +15,7 @@ fn sslscan_finds_only_modern_protocols_and_ciphers() {
 }
 
 #[test]
-#[ignore = "part of `cargo xtask long scanners`"]
+#[ignore = "part of `cargo xtask long hostile`"]
 fn in_full() {
     let broker = Broker::start("SASL_SSL", "");
     sslscan(&broker);

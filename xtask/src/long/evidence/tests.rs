@@ -1,6 +1,5 @@
 //! Records results in a small git repository, and changes its files.
 
-use super::catalogue::RELEASE_SET;
 use super::*;
 
 const COVERED: &str = "broker/core/quorum/lib.rs";
@@ -40,8 +39,9 @@ impl Repository {
 
     fn record(&self, name: &'static str, verdict: Verdict) {
         let failure = (verdict == Verdict::Failed).then(String::new);
-        let finding = Finding::new(name, String::new(), "a | b\nc".to_owned(), failure);
-        self.observe().record(&finding.shortened_if(verdict != Verdict::Passed)).unwrap();
+        let finding =
+            Finding { name, figure: "a | b\nc".to_owned(), failure, is_shortened: verdict != Verdict::Passed };
+        self.observe().record(&finding).unwrap();
     }
 
     fn quorum(&self) -> String {
@@ -115,8 +115,8 @@ fn a_release_needs_committed_fresh_full_passes_and_the_whole_history() {
     for (verdict, earlier) in
         [(Verdict::Shortened, "no evidence"), (Verdict::Failed, "shortened"), (Verdict::Passed, "FAILED")]
     {
-        for name in RELEASE_SET {
-            repository.record(name, verdict);
+        for run in RUNS.iter().filter(|run| run.guards_release) {
+            repository.record(run.name, verdict);
         }
         repository.assert_refused(&format!("quorum: {earlier}"));
         repository.commit("README.md");
