@@ -54,10 +54,6 @@ pub struct Release {
 
 /// Apache Kafka 4.4.
 pub const KAFKA_4_4: Release = Release { version: "4.4.0", metadata_version: "4.4-IV2", jars: Jars::Kafka };
-/// Apache Kafka 4.3.
-pub const KAFKA_4_3: Release = Release { version: "4.3.1", metadata_version: "4.3-IV0", jars: Jars::Tools };
-/// Apache Kafka 4.0.
-pub const KAFKA_4_0: Release = Release { version: "4.0.2", metadata_version: "4.0-IV3", jars: Jars::Kafka4_0 };
 /// Apache Kafka 3.9.
 pub const KAFKA_3_9: Release = Release { version: "3.9.2", metadata_version: "3.9-IV0", jars: Jars::Kafka3_9 };
 

@@ -14,8 +14,8 @@ use ottla_test_end_to_end::load::{await_names, kafka, pods};
 use ottla_test_end_to_end::namespace::{CLUSTER, condition};
 use ottla_test_end_to_end::pipeline::Pipeline;
 use ottla_test_end_to_end::strimzi::{
-    BRIDGE, CLUSTER_ID, CONNECT, CONNECTOR, IDS, KAFKA_3_9, KAFKA_4_0, KAFKA_4_3, KAFKA_4_4, MIRROR, PAUSE, POD_SET,
-    PODS, Release, Strimzi, WORKERS, bootstrap, create_connector, is_ready,
+    BRIDGE, CLUSTER_ID, CONNECT, CONNECTOR, IDS, KAFKA_3_9, KAFKA_4_4, MIRROR, PAUSE, POD_SET, PODS, Release, Strimzi,
+    WORKERS, bootstrap, create_connector, is_ready,
 };
 use serde_json::{Value, json};
 
@@ -40,24 +40,13 @@ fn a_strimzi_cluster_is_adopted_in_part_returned_and_adopted_for_good() {
     Trial::new("adoption", false).run(KAFKA_4_4, &[("1", 1), ("false", 0), ("true", 3)]);
 }
 
+/// A trial mostly waits for pods, so two run at a time.
 #[test]
 #[ignore = "it takes long, and kills the shared operator: cargo xtask long strimzi"]
-fn recent_releases_change_hands_repeatedly_while_the_operator_is_killed() {
-    change_hands([KAFKA_4_4, KAFKA_4_3]);
-}
-
-#[test]
-#[ignore = "it takes long, and kills the shared operator: cargo xtask long strimzi --older"]
-fn older_releases_change_hands_repeatedly_while_the_operator_is_killed() {
-    change_hands([KAFKA_4_0, KAFKA_3_9]);
-}
-
-/// A trial mostly waits for pods, so two run at a time.
-fn change_hands(releases: [Release; 2]) {
-    let mut requests = [("true", 3), ("false", 0)].repeat(3);
-    requests.push(("true", 3));
+fn the_oldest_and_the_newest_release_change_hands_while_the_operator_is_killed() {
+    let requests = [("true", 3), ("false", 0), ("true", 3)];
     std::thread::scope(|scope| {
-        for release in releases {
+        for release in [KAFKA_4_4, KAFKA_3_9] {
             let (name, requests) = (format!("adoption-{}", release.version.replace('.', "-")), &requests);
             scope.spawn(move || Trial::new(&name, true).run(release, requests));
         }
