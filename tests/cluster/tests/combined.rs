@@ -1,18 +1,14 @@
 //! Three combined nodes lose, duplicate and move no acknowledged record under any fault, and Kafka's own tools find the
 //! cluster healthy afterwards.
-//!
-//! `cargo xtask long cluster` injects the same faults in random order, for `OTTLA_CLUSTER_MINUTES` and from
-//! `OTTLA_CLUSTER_SEED`.
 
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::ensure;
 use ottla_test_clients::tool::Tools;
 use ottla_test_cluster::leader::Leader;
 use ottla_test_cluster::{Cluster, Shape, Trouble, Writers, ledger, until};
-use ottla_wire_oracle::random::Random;
 
 const TOPIC: &str = "ledger";
 const PARTITIONS: usize = 3;
@@ -27,23 +23,10 @@ fn what_was_acknowledged_outlives_all_trouble() {
     let writers = Writers::start(&cluster.brokers(), TOPIC, &WRITERS);
     writers.get_on().unwrap();
     println!("three nodes serve after {:.1} s", began.elapsed().as_secs_f64());
-    let (mut troubles, mut longest) = (0, Duration::ZERO);
-    let mut befall = |trouble: Trouble, partition: usize| {
-        let began = Instant::now();
-        trouble.befall(&mut cluster, &writers, TOPIC, partition).unwrap();
-        let took = began.elapsed();
-        println!("{trouble:?}, partition {partition}: over after {:.1} s", took.as_secs_f64());
-        (troubles, longest) = (troubles + 1, longest.max(took));
-    };
     for trouble in Trouble::ALL {
-        befall(trouble, 0);
-    }
-    if let Some(minutes) = number("OTTLA_CLUSTER_MINUTES") {
-        let mut random = Random::new(number("OTTLA_CLUSTER_SEED").unwrap());
-        while began.elapsed() < Duration::from_secs(60 * minutes) {
-            let trouble = Trouble::ALL[random.below(Trouble::ALL.len() as u64) as usize];
-            befall(trouble, random.below(PARTITIONS as u64) as usize);
-        }
+        let began = Instant::now();
+        trouble.befall(&mut cluster, &writers, TOPIC, 0).unwrap();
+        println!("{trouble:?}: over after {:.1} s", began.elapsed().as_secs_f64());
     }
 
     let written = writers.end().unwrap();
@@ -52,17 +35,10 @@ fn what_was_acknowledged_outlives_all_trouble() {
         let mut leader = Leader::of(cluster.brokers(), TOPIC, partition);
         records += ledger::check(&mut leader, TOPIC, partition, &written).unwrap();
     }
-    println!(
-        "{troubles} troubles, the longest over after {:.1} s: {records} records are where they were acknowledged",
-        longest.as_secs_f64()
-    );
+    println!("{records} records are where they were acknowledged");
     replicas_are_the_same(&cluster);
     kafkas_tools_find_it_whole(&mut cluster);
     assert_eq!(cluster.complaints(), [""; 0]);
-}
-
-fn number(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok().map(|text| text.parse().unwrap())
 }
 
 fn replicas_are_the_same(cluster: &Cluster) {

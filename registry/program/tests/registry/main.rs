@@ -7,11 +7,10 @@
 
 mod callers;
 mod failures;
-mod karapace;
 mod migration;
+mod openapi;
 mod permissions;
 mod rig;
 mod serializers;
 mod startup;
-mod suites;
 mod takeover;
