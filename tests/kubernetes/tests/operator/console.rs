@@ -216,7 +216,7 @@ fn a_kafka_user_logs_in_to_a_cluster_that_the_operator_has_prepared_and_changes_
     });
     until("alice logs in", &mut || browser.log_in("my-cluster", "alice", &password("alice")?).map(drop));
     let mut change = |topic: &str| {
-        let action = json!({"step": "apply", "input": {"topic": topic, "values": {"segment.ms": "3600000"}}});
+        let action = json!({"step": "apply", "input": {"topic": topic, "values": {"segment.ms": "1 hour"}}});
         browser.call("/api/clusters/my-cluster/topics/settings", Some(&action))
     };
     until("alice changes her topic", &mut || {
