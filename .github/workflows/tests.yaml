@@ -74,6 +74,8 @@ jobs:
         run: .ci/run
 
       - if: github.event_name != 'pull_request'
+        run: cargo xtask lint
+      - if: ${{ !cancelled() && github.event_name != 'pull_request' }}
         id: full
         run: cargo xtask test --full
         timeout-minutes: 135

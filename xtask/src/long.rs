@@ -128,7 +128,8 @@ fn names() -> PossibleValuesParser {
     let runs = RUNS.iter().filter(|run| run.name != FULL_TESTS);
     PossibleValuesParser::new(runs.map(|run| {
         let variables = String::from_iter(run.variables.split_whitespace().map(|variable| format!(", {variable}")));
-        PossibleValue::new(run.name).help(format!("{} ({} minutes{variables})", run.description, run.minutes))
+        let root = if run.needs_root { " as root" } else { "" };
+        PossibleValue::new(run.name).help(format!("{} ({} minutes{root}{variables})", run.description, run.minutes))
     }))
 }
 

@@ -11,10 +11,10 @@ use ottla_test_clients::place::said;
 
 use crate::Brokers;
 
-/// Returns the binary that `OTTLA_CONNECT` names, or the one that cargo built beside the running test.
+/// Returns the binary that `OTTLA_CONNECT` names, or else that of the checkout.
 ///
 /// # Errors
-/// When there is none; with the command that builds it.
+/// When it does not compile.
 pub fn program() -> Result<PathBuf> {
     process::built("ottla-connect")
 }

@@ -30,7 +30,7 @@ fn debezium_keeps_two_databases_identical() {
 /// ours. `OTTLA_CONNECT_SCENARIOS` selects scenarios by name or number, and `OTTLA_CONNECT_SMALL` their small size.
 #[test]
 #[ignore = "takes half an hour; run by `cargo xtask long connect`"]
-fn every_scenario_passes_with_apache_kafkas_brokers_and_with_ours() {
+fn every_scenario_passes_in_its_full_size() {
     let names = variable("OTTLA_CONNECT_SCENARIOS").unwrap_or_default();
     let names: Vec<&str> = names.split(',').filter(|name| !name.is_empty()).collect();
     let selected = if names.is_empty() { scenarios::ALL.to_vec() } else { scenarios::select(&names).unwrap() };

@@ -232,10 +232,7 @@ impl Kubernetes {
     /// Wraps a local program so that it resolves the cluster's DNS names.
     #[must_use]
     pub fn within(&self, command: &Command) -> Command {
-        // Not through cargo, which would check the workspace and wait for its lock at each of hundreds of calls.
-        let xtask = ottla_harness::process::built("ottla-xtask");
-        let mut seeing = Command::new(xtask.expect("it was built to start the cluster"));
-        seeing.args(["kubernetes", "within"]).current_dir(checkout());
+        let mut seeing = xtask(["kubernetes", "within"]);
         seeing.arg(command.get_program()).args(command.get_args());
         for (name, value) in command.get_envs() {
             if let Some(value) = value {
@@ -258,7 +255,7 @@ impl Kubernetes {
 
 /// Returns a `cargo xtask` command.
 fn xtask<Word: AsRef<OsStr>>(words: impl IntoIterator<Item = Word>) -> Command {
-    let mut command = ottla_harness::process::xtask();
+    let mut command = Command::new(ottla_harness::process::built("ottla-xtask").expect("xtask compiles"));
     command.args(words).current_dir(checkout());
     command
 }

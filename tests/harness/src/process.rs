@@ -50,18 +50,6 @@ fn build(program: &str, output: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Returns a command for the xtask that `OTTLA_XTASK` names, or else for that of the checkout in the command's directory.
-pub fn xtask() -> Command {
-    std::env::var_os("OTTLA_XTASK").map_or_else(
-        || {
-            let mut cargo = Command::new(env!("CARGO"));
-            cargo.args(["run", "--quiet", "--profile", "test", "--package", "ottla-xtask", "--"]);
-            cargo
-        },
-        Command::new,
-    )
-}
-
 /// A started process. Dropping it kills it and waits for its end.
 #[derive(Debug)]
 pub struct Process {

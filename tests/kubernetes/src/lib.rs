@@ -300,7 +300,7 @@ impl Kubectl {
 }
 
 fn xtask(arguments: &[&str]) -> String {
-    let mut xtask = ottla_harness::process::xtask();
+    let mut xtask = Command::new(ottla_harness::process::built("ottla-xtask").expect("xtask compiles"));
     let output = xtask.args(arguments).current_dir(checkout()).stdin(Stdio::null()).output().expect("xtask starts");
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "cargo xtask {arguments:?}:\n{said}{}", String::from_utf8_lossy(&output.stderr));

@@ -5,8 +5,8 @@ use super::steps::Step::{Cargo, Function, Tests, Xtask};
 use super::{architectures, containers, fuzz, install, prepare, supply_chain, upgrade};
 use crate::demo;
 use crate::packages::{
-    CLIENTS, CONNECT_IMAGE, IPROUTE, IPTABLES, KCAT, KEYCLOAK, MMDEBSTRAP, OPENSSL, POSTGRES, QEMU, SSLSCAN, TESTSSL,
-    VENV,
+    CLIENTS, CONNECT_IMAGE, IPROUTE, IPTABLES, JDK, KCAT, KEYCLOAK, MAVEN, MMDEBSTRAP, OPENSSL, POSTGRES, QEMU,
+    SSLSCAN, TESTSSL, VENV,
 };
 
 /// The one row that `cargo xtask long` does not perform itself.
@@ -17,6 +17,7 @@ pub(super) const FULL_TESTS: &str = "test --full";
 pub(super) const USUAL: Run = Run {
     name: "",
     description: "",
+    needs_root: false,
     packages: &[],
     prepare: |_| Ok(()),
     steps: &[],
@@ -66,7 +67,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "archive",
-        description: "Run the quick start's commands with the program from a release's archive. Needs root",
+        description: "Run the quick start's commands with the program from a release's archive",
+        needs_root: true,
         packages: &[&[MMDEBSTRAP]],
         steps: &[Function(install::from_archive)],
         unit: "records were written",
@@ -75,7 +77,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "cert-manager",
-        description: "cert-manager's own controllers issue and renew the certificates of running nodes. Needs root",
+        description: "cert-manager's own controllers issue and renew the certificates of running nodes",
+        needs_root: true,
         packages: &[&[OPENSSL]],
         prepare: prepare::cert_manager,
         steps: &[Tests("tests/kubernetes/certificates", "cert_manager:: --ignored")],
@@ -96,7 +99,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "connect-demo",
-        description: "Run the database example on Kubernetes, with three faults. Needs root",
+        description: "Run the database example on Kubernetes, with three faults",
+        needs_root: true,
         steps: &[Function(demo::connect::run)],
         unit: "rows",
         minutes: 45,
@@ -104,9 +108,9 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "containers",
-        description: "The image `kafka` runs the compose example and Testcontainers for Python. Needs root",
+        description: "The image `kafka` runs the compose example and Testcontainers for Python",
+        needs_root: true,
         packages: &[&[VENV, IPROUTE, IPTABLES]],
-        prepare: |_| containers::ensure_root(),
         steps: &[Function(containers::run)],
         minutes: 40,
         ..USUAL
@@ -141,7 +145,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "fire",
-        description: "Break pods, disks, the network, the store and the operator under checked load. Needs root",
+        description: "Break pods, disks, the network, the store and the operator under checked load",
+        needs_root: true,
         packages: &[CLIENTS, CONNECT_IMAGE],
         steps: &[Tests("tests/end-to-end/fire", "long_ --ignored --test-threads=1")],
         variables: "OTTLA_KUBERNETES=slow OTTLA_FIRE_MINUTES=20 OTTLA_FIRE_SEED={seed}",
@@ -163,7 +168,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "gitops",
-        description: "kstatus and Argo CD's own health checks judge every kind through its life. Needs root",
+        description: "kstatus and Argo CD's own health checks judge every kind through its life",
+        needs_root: true,
         prepare: prepare::gitops,
         steps: &[Tests("tests/kubernetes/connect", "health:: --ignored")],
         minutes: 10,
@@ -211,7 +217,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "kubernetes-newest",
-        description: "Run the tests and the demo on the newest Kubernetes, with enforced NetworkPolicies. Needs root",
+        description: "Run the tests and the demo on the newest Kubernetes, with enforced NetworkPolicies",
+        needs_root: true,
         packages: &[CLIENTS, CONNECT_IMAGE],
         // The end-to-end tests mostly wait for pods.
         steps: &[Tests("tests/kubernetes", ""), Tests("tests/end-to-end", "--test-threads=4"), Xtask("demo --down")],
@@ -221,7 +228,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "kubernetes-oldest",
-        description: "The same on the oldest Kubernetes, with IPv6. Needs root",
+        description: "The same on the oldest Kubernetes, with IPv6",
+        needs_root: true,
         packages: &[CLIENTS, CONNECT_IMAGE],
         // It lacks mutating admission policies, and image volumes, from which the stand-in for Strimzi gets its jars.
         steps: &[
@@ -239,6 +247,7 @@ pub(super) const RUNS: &[Run] = &[
     Run {
         name: "log-crashes",
         description: "Inject a power loss or an I/O error at every operation of a log",
+        packages: &[&[JDK, MAVEN]],
         steps: &[Tests("broker/simulation/log", "--include-ignored")],
         variables: "OTTLA_CRASH_SEEDS=0..300",
         unit: "images",
@@ -287,7 +296,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "overload",
-        description: "One user overloads three release brokers while another is timed. Needs root and a quiet machine",
+        description: "One user overloads three release brokers while another is timed. Needs a quiet machine",
+        needs_root: true,
         prepare: prepare::release_broker,
         steps: &[Tests("tests/cluster/overload", "--ignored")],
         variables: "OTTLA_LIMIT_MIB=256",
@@ -327,7 +337,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "release",
-        description: "Build an unoptimized release, publish it on loopback, verify it and install it. Needs root",
+        description: "Build an unoptimized release, publish it on loopback, verify it and install it",
+        needs_root: true,
         steps: &[Function(install::from_release)],
         variables: "OTTLA_PROFILE=quick",
         unit: "images, the chart and the files verified",
@@ -346,7 +357,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "roll",
-        description: "Measure the pause of producers in a roll behind slow DNS and load balancers. Needs root",
+        description: "Measure the pause of producers in a roll behind slow DNS and load balancers",
+        needs_root: true,
         packages: &[CLIENTS, CONNECT_IMAGE],
         steps: &[Tests("tests/end-to-end/fire", "roll:: --ignored")],
         variables: "OTTLA_KUBERNETES=slow",
@@ -356,7 +368,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "safety-net",
-        description: "Restore a deleted topic after the loss of a disk, and grow a volume. Needs root and 7 GiB",
+        description: "Restore a deleted topic after the loss of a disk, and grow a volume. Needs 7 GiB",
+        needs_root: true,
         packages: &[CLIENTS, CONNECT_IMAGE, &[KCAT]],
         // Kubernetes starts last, because it would disturb the figures.
         steps: &[
@@ -389,7 +402,8 @@ pub(super) const RUNS: &[Run] = &[
     },
     Run {
         name: "strimzi",
-        description: "Adopt and return Strimzi clusters of Kafka 3.9 and 4.4 while the operator is killed. Needs root",
+        description: "Adopt and return Strimzi clusters of Kafka 3.9 and 4.4 while the operator is killed",
+        needs_root: true,
         packages: &[CLIENTS, CONNECT_IMAGE],
         steps: &[Tests("tests/end-to-end/strimzi", "--ignored")],
         unit: "records arrived once",
@@ -400,7 +414,8 @@ pub(super) const RUNS: &[Run] = &[
     Run { name: FULL_TESTS, minutes: 60, guards_release: true, ..USUAL },
     Run {
         name: "upgrade",
-        description: "Upgrade clusters from the last release and downgrade them, under load. Needs root",
+        description: "Upgrade clusters from the last release and downgrade them, under load",
+        needs_root: true,
         packages: &[CLIENTS, CONNECT_IMAGE],
         prepare: upgrade::prepare,
         // Each test replaces the operator.

@@ -30,11 +30,6 @@ struct Engine {
     path: String,
 }
 
-pub(super) fn ensure_root() -> Result<()> {
-    ensure!(rustix::process::geteuid().is_root(), "a container engine needs root");
-    Ok(())
-}
-
 pub(super) fn run() -> Result<String> {
     let sources = place::checkout().join("tests/containers");
     let python = install::python_with("testcontainers", &sources.join("requirements.txt"))?;

@@ -24,6 +24,7 @@ pub(super) type Variables = BTreeMap<&'static str, OsString>;
 pub(super) struct Run {
     pub(super) name: &'static str,
     pub(super) description: &'static str,
+    pub(super) needs_root: bool,
     pub(super) packages: &'static [&'static [Package]],
     /// Fetches or builds other programs, and adds the variables that name them. Its errors are not recorded.
     pub(super) prepare: fn(&mut Variables) -> Result<()>,
@@ -72,6 +73,8 @@ impl Run {
 
     /// Performs all steps. An error means that the run could not start, or matched no test.
     pub(super) fn perform(&self, seed: u64) -> Result<Finding> {
+        // Otherwise the run would be recorded as failed.
+        ensure!(!self.needs_root || rustix::process::geteuid().is_root(), "the run {} needs root", self.name);
         let seed = seed.to_string();
         let (mut variables, is_shortened) = self.resolve_variables(&seed, |name| std::env::var_os(name));
         packages::ensure(&self.packages.concat())?;
@@ -89,6 +92,7 @@ impl Run {
             }
         }
         let failure = (!tally.failures.is_empty()).then(|| tally.failures.join("\n"));
+        ensure!(failure.is_some() || self.unit.is_empty() || 0 < tally.units, "no step reported {:?}", self.unit);
         let figure = if failure.is_none() {
             tally.figure(self.unit)
         } else if self.is_random() {

@@ -145,7 +145,7 @@ fn the_page_is_fresh() {
     let row = |(program, folder): (&str, &str)| {
         vec![format!("[`{program}`](#{program})"), format!("`cargo install --locked --path {folder}`")]
     };
-    let mut page = markdown::head("Commands", "commands", "the programs' parsers, and build them first", INTRODUCTION);
+    let mut page = markdown::head("Commands", "commands", "the programs' parsers", INTRODUCTION);
     page += &markdown::table(&["program", "to install it"], &PROGRAMS.map(row));
     for help in Help::of_programs() {
         page += &help.render(&help.shared_options(), &[]);
