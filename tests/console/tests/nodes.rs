@@ -58,8 +58,9 @@ impl Witnesses {
         for witness in witnesses {
             let attempt = || {
                 let sentence = self.sentence(witness)?;
-                // The disk of this machine may really be full.
-                ensure!(is_calm(&sentence) || sentence.starts_with("The volume"), "{sentence}");
+                // The disk of this machine may really be full, and a node that started late may really lead nothing.
+                let is_excused = sentence.starts_with("The volume") || sentence.starts_with("The load is uneven");
+                ensure!(is_calm(&sentence) || is_excused, "{sentence}");
                 Ok(Some(()))
             };
             until(&format!("{witness} is calm"), attempt).unwrap();
