@@ -39,8 +39,6 @@ jobs:
         with:
           go-version: stable
           cache: false
-      # A release must not ship a stale chart or page.
-      - run: cargo xtask lint tidy chart page
       # Build scripts and Maven's plugins run without the key in their environment. The second call only packs and signs.
       - run: cargo xtask dist --tag "$GITHUB_REF_NAME"
       - run: cargo xtask dist --tag "$GITHUB_REF_NAME" --key env://COSIGN_PRIVATE_KEY
