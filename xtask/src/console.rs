@@ -148,8 +148,9 @@ fn playwright(arguments: &[impl AsRef<str>], builds: bool) -> Result<()> {
     let mut playwright = tool("playwright");
     if builds {
         let mut cargo = Command::new(env!("CARGO"));
-        // With `--examples`, the dependencies have the features of the tests, and are not compiled again.
-        cargo.args(["build", "--profile", "test", "--bins", "--examples", "-p", "ottla-cli", "-p", "ottla-console"]);
+        // With `ottla-features`, and with the dev-dependencies that `--examples` turns on, it shares the tests' build.
+        cargo.args(["build", "--profile", "test", "--lib", "--bins", "--examples", "-p", "ottla-features"]);
+        cargo.args(["-p", "ottla-cli", "-p", "ottla-console"]);
         show(cargo.current_dir(place::checkout()))?;
         // The sources are served as they are now, without compiling the server for each change.
         let page = place::target().join("console/page");

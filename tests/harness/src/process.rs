@@ -40,8 +40,8 @@ fn build(program: &str, output: &Path) -> Result<()> {
         bail!("{} is not the folder of a profile", output.display());
     };
     let mut cargo = Command::new(env!("CARGO"));
-    // `--examples` turns on the features of dev-dependencies, so that this build shares all crates with the tests.
-    cargo.args(["build", "--quiet", "--bins", "--examples", "--package"]);
+    // With `ottla-features`, and with the dev-dependencies that `--examples` turns on, it shares the tests' build.
+    cargo.args(["build", "--quiet", "--lib", "--bins", "--examples", "--package", "ottla-features", "--package"]);
     cargo.arg(if program == "ottla" { "ottla-cli" } else { program });
     cargo.arg("--profile").arg(if folder == "debug" { "test".as_ref() } else { folder });
     cargo.arg("--target-dir").arg(target).current_dir(env!("CARGO_MANIFEST_DIR"));
