@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use ottla_harness::process::built;
 
 use crate::{packages, place, program, progress, tree};
 
@@ -147,11 +148,8 @@ fn playwright(arguments: &[impl AsRef<str>], builds: bool) -> Result<()> {
     packages::ensure(&[packages::CHROMIUM])?;
     let mut playwright = tool("playwright");
     if builds {
-        let mut cargo = Command::new(env!("CARGO"));
-        // With `ottla-features`, and with the dev-dependencies that `--examples` turns on, it shares the tests' build.
-        cargo.args(["build", "--profile", "test", "--lib", "--bins", "--examples", "-p", "ottla-features"]);
-        cargo.args(["-p", "ottla-cli", "-p", "ottla-console"]);
-        show(cargo.current_dir(place::checkout()))?;
+        built("ottla")?;
+        built("ottla-console")?;
         // The sources are served as they are now, without compiling the server for each change.
         let page = place::target().join("console/page");
         build(&page)?;
