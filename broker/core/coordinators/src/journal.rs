@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_channel::oneshot;
 use ottla_commit_log::NewBatch;
 use ottla_records::{BatchBuilder, BatchHeader, BatchOptions, Header, batches, import};
-use ottla_replicas::partition::{Admission, Marker};
+use ottla_replicas::partition::{Marker, Verification};
 use ottla_transactions::Producer;
 use ottla_vocabulary::{Now, Offset, Sequence};
 use ottla_wire::{ErrorCode, WireError};
@@ -63,7 +63,7 @@ impl<'c, S: Hosted> Journal<'c, S> {
 
     /// Appends records as one batch, and returns the offset of the first.
     pub(crate) fn append(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
-        self.append_batch(BatchOptions::default(), records, self.batch_bytes_max(), Admission::Unchecked)
+        self.append_batch(BatchOptions::default(), records, self.batch_bytes_max(), Verification::Unchecked)
     }
 
     /// Appends records as one batch of at most `bytes_max` or `max.message.bytes`, whichever is more.
@@ -72,12 +72,17 @@ impl<'c, S: Hosted> Journal<'c, S> {
         records: impl Iterator<Item = Encoded>,
         bytes_max: usize,
     ) -> Result<Offset, ErrorCode> {
-        self.append_batch(BatchOptions::default(), records, bytes_max.max(self.batch_bytes_max()), Admission::Unchecked)
+        self.append_batch(
+            BatchOptions::default(),
+            records,
+            bytes_max.max(self.batch_bytes_max()),
+            Verification::Unchecked,
+        )
     }
 
     /// Appends records even if they exceed `max.message.bytes`. The caller must bound their size.
     pub(crate) fn append_of_any_size(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
-        self.append_batch(BatchOptions::default(), records, usize::MAX, Admission::Unchecked)
+        self.append_batch(BatchOptions::default(), records, usize::MAX, Verification::Unchecked)
     }
 
     /// Appends records as one batch of a producer's transaction.
@@ -85,7 +90,7 @@ impl<'c, S: Hosted> Journal<'c, S> {
         &self,
         records: impl Iterator<Item = Encoded>,
         producer: Producer,
-        admission: Admission,
+        verification: Verification,
     ) -> Result<Offset, ErrorCode> {
         let options = BatchOptions {
             producer_id: producer.id,
@@ -94,7 +99,7 @@ impl<'c, S: Hosted> Journal<'c, S> {
             is_transactional: true,
             ..BatchOptions::default()
         };
-        self.append_batch(options, records, self.batch_bytes_max(), admission)
+        self.append_batch(options, records, self.batch_bytes_max(), verification)
     }
 
     /// Appends a transaction marker. Errors are returned untranslated, as the transaction coordinator expects them from
@@ -111,7 +116,7 @@ impl<'c, S: Hosted> Journal<'c, S> {
         header.seal(&[]);
         let batch = NewBatch { header, records: &[] };
         partition
-            .append_own(disks, batch, *led_since, Admission::Unchecked, self.now)
+            .append_own(disks, batch, *led_since, Verification::Unchecked, self.now)
             .map(drop)
             .map_err(coordinator_code)
     }
@@ -121,7 +126,7 @@ impl<'c, S: Hosted> Journal<'c, S> {
         options: BatchOptions,
         records: impl Iterator<Item = Encoded>,
         bytes_max: usize,
-        admission: Admission,
+        verification: Verification,
     ) -> Result<Offset, ErrorCode> {
         let Coordinator { partition, disks, led_since, .. } = self.coordinator.as_ref();
         let bytes = build_batch(options, self.now, records, bytes_max).map_err(|code| {
@@ -136,7 +141,8 @@ impl<'c, S: Hosted> Journal<'c, S> {
         let batch = batches(&bytes).next().and_then(Result::ok).ok_or(ErrorCode::UnknownServerError)?;
         let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
         let began = disks.runtime().now().instant;
-        let appended = partition.append_own(disks, new, *led_since, admission, self.now).map_err(coordinator_code)?;
+        let appended =
+            partition.append_own(disks, new, *led_since, verification, self.now).map_err(coordinator_code)?;
         self.coordinator.timers.appending.record(began, disks.runtime().now().instant);
         Ok(appended.written.base_offset)
     }

@@ -11,8 +11,9 @@ use ottla_delivery::DeadLetters;
 use ottla_metadata::image::{Resource, Topic};
 use ottla_peers::{PeerError, accepted};
 use ottla_records::{Decompressor, stored_batches};
-use ottla_replicas::partition::{Acks, Admission, Isolation};
-use ottla_replicas::produce::{Expansion, ProduceOptions};
+use ottla_replicas::admission::Expansion;
+use ottla_replicas::partition::{Acks, Isolation, Verification};
+use ottla_replicas::produce::ProduceOptions;
 use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicName};
 use ottla_waiting::{Work, before};
 use ottla_wire::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -160,7 +161,7 @@ impl Queues {
                 principal: None,
                 acks: Acks::All,
                 timeout: TIMEOUT,
-                admission: Admission::Unchecked,
+                verification: Verification::Unchecked,
                 expansion: Expansion::new(false),
                 is_routed: false,
                 relayed: None,

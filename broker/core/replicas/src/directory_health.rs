@@ -13,7 +13,7 @@ use ottla_vocabulary::Offset;
 use ottla_waiting::backlog::Backlog;
 use ottla_waiting::{Usage, Watched, ranks};
 
-use crate::refusal_log::RefusalLog;
+use crate::admission::RefusalLog;
 
 /// The health of one log directory.
 #[derive(Debug)]

@@ -6,12 +6,13 @@
 //!
 //! Reading order:
 //!
-//! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `producer_budget`, `schema_log`, [`leader`], [`fetch_sessions`].
+//! - Data path: [`Replicas`], [`partition`], [`produce`], [`admission`], `producer_budget`, `schema_log`, [`leader`], [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
 //! - Disks: [`directory`], `directory_health`, `group_commit`, `maintenance`, [`cleaner`], `relocations`, `assign`, [`trash`].
 //! - The object store: `tiered`, `diskless`.
 //! - Accounting: [`counts`], [`load`], [`metrics`].
 
+pub mod admission;
 mod agenda;
 mod assign;
 pub mod cleaner;
@@ -31,11 +32,9 @@ mod maintenance;
 pub mod metrics;
 pub mod moves;
 mod new_leaderships;
-pub mod openings;
 pub mod partition;
 pub mod produce;
 mod producer_budget;
-mod refusal_log;
 mod relocations;
 mod replicas;
 mod schema_log;

@@ -211,7 +211,7 @@ impl Replicas {
         }
         let budget = &self.directories[place].producers;
         if tasks.producer_memory && budget.is_limited() {
-            self.refused_openings.expire(now.instant);
+            self.admission.order.expire(now.instant);
             // A broker that is cut off does not know which partitions are unavailable.
             let may_forget = expires && self.view.is_current(now.instant);
             for idle in EARLY_EXPIRATIONS.into_iter().take_while(|_| may_forget && budget.is_short()) {

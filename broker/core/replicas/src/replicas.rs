@@ -23,16 +23,14 @@ use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
 use ottla_peers::{ClusterView, Peers};
-use ottla_records::Decompressor;
 use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{
-    BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Timer, Usage, WallClock, Work, all, before, ranks,
-};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, MaybeReady, Timer, WallClock, Work, all, before, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
 use self::held::Held;
 use self::table::Table;
+use crate::admission::Admission;
 use crate::assign::Assignments;
 use crate::cleaner::Schedule;
 use crate::counts::{BrokerCounts, TrafficCounts};
@@ -42,12 +40,9 @@ use crate::fetcher::Fetchers;
 use crate::load::SavedLoads;
 use crate::moves::Moves;
 use crate::new_leaderships::NewLeaderships;
-use crate::openings::RefusedOpenings;
 use crate::partition::{Followers, Isolation, ListedOffset, OffsetSpec, Partition, Phase};
 use crate::producer_budget::ProducerBudget;
-use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
-use crate::schema_log::SchemaLog;
 use crate::settings;
 use crate::throttle::Throttles;
 use crate::tiered::{Remote, Tier, Tiered};
@@ -90,14 +85,10 @@ pub struct Replicas {
     pub counts: BrokerCounts,
     /// The time that syncs of logs take.
     pub flushes: Arc<Timer>,
-    pub(crate) refusals: RefusalLog,
-    /// The first batches of producers that were refused, which their next batches must wait for.
-    pub refused_openings: RefusedOpenings,
-    pub(crate) schema_log: SchemaLog,
-    pub(crate) decompressors: Shelves<Decompressor>,
+    /// The state of the way into the partitions.
+    pub admission: Admission,
     /// The number of waiting produce requests. They are futures, which cannot be enumerated.
     pub(crate) waiting_produces: Arc<AtomicUsize>,
-    pub(crate) parked: Arc<Usage>,
     is_closing: AtomicBool,
     /// A log was found to have lost synced records.
     has_lost: AtomicBool,
@@ -152,7 +143,7 @@ impl Replicas {
             directories: directories.collect(),
             trash_readers,
             is_announcing: AtomicBool::new(false),
-            decompressors: Shelves::new(disks.runtime().processors()),
+            admission: Admission::new(view.usage(Part::Producers), peers.another(), disks.runtime().processors()),
             moves: Moves::new(&view.config(), disks.runtime().now().instant),
             downtimes,
             files,
@@ -160,7 +151,6 @@ impl Replicas {
             disks,
             own: view.identity.node_id,
             view,
-            schema_log: SchemaLog::new(peers.another()),
             peers,
             fetchers: Fetchers::new(),
             new_leaderships: NewLeaderships::new(),
@@ -173,10 +163,7 @@ impl Replicas {
             other_counts: TrafficCounts::default(),
             counts: BrokerCounts::default(),
             flushes,
-            refusals: RefusalLog::default(),
-            refused_openings: RefusedOpenings::new(&producers.usage),
             waiting_produces: Arc::default(),
-            parked: Arc::default(),
             is_closing: AtomicBool::new(false),
             has_lost: AtomicBool::new(false),
             relocations: Relocations::new(),

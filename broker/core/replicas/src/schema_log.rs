@@ -81,23 +81,25 @@ impl Replicas {
         let is_old = |rounds: &Rounds| {
             rounds.wanted == rounds.ended && rounds.last_begin.is_some_and(|begin| begin + REFRESH_AFTER <= now)
         };
-        if self.schema_log.rounds.read(is_old) {
+        if self.admission.schema_log.rounds.read(is_old) {
             self.request_round();
         }
-        self.schema_log.schemas.load_full()
+        self.admission.schema_log.schemas.load_full()
     }
 
     /// Waits until the known schemas include all that were registered before this call.
     pub(crate) async fn read_schemas(self: &Arc<Self>) -> Result<(), String> {
         let round = self.request_round();
         let outcome = |rounds: &mut Rounds, _| (round <= rounds.ended).then(|| rounds.failure.clone());
-        let ended = before(self.disks.sleep(WAIT_MAX), self.schema_log.rounds.until(Offset::ZERO, outcome)).await;
-        ended.unwrap_or_else(|| Some("it is still being read".to_owned())).map_or(Ok(()), Err)
+        let ended =
+            before(self.disks.sleep(WAIT_MAX), self.admission.schema_log.rounds.until(Offset::ZERO, outcome)).await;
+        let Some(why) = ended.unwrap_or_else(|| Some("it is still being read".to_owned())) else { return Ok(()) };
+        Err(format!("the topic {} cannot be read: {why}", self.view.config().ottla.schemas.topic))
     }
 
     /// Returns the number of a round that has not begun yet, and makes sure that it will run.
     fn request_round(self: &Arc<Self>) -> u64 {
-        let (round, was_idle) = self.schema_log.rounds.update(|rounds| {
+        let (round, was_idle) = self.admission.schema_log.rounds.update(|rounds| {
             let was_idle = rounds.wanted == rounds.ended;
             rounds.wanted = rounds.begun + 1;
             (rounds.wanted, was_idle)
@@ -109,7 +111,7 @@ impl Replicas {
     }
 
     async fn run_rounds(self: Arc<Self>) {
-        let (runtime, rounds) = (self.disks.runtime(), &self.schema_log.rounds);
+        let (runtime, rounds) = (self.disks.runtime(), &self.admission.schema_log.rounds);
         loop {
             if let Some(begin) = rounds.read(|rounds| rounds.last_begin) {
                 runtime.sleep_until(begin + ROUND_INTERVAL).await;
@@ -137,7 +139,7 @@ impl Replicas {
 
     /// Runs one round. A copy that is rebuilt replaces the current one only when it is complete.
     async fn read_to_end(&self, topic: &str, position: Option<Position>, now: Instant) -> Result<(), String> {
-        let log = &self.schema_log;
+        let log = &self.admission.schema_log;
         let missing = "it does not exist; start a schema registry on this cluster, or set ottla.schema.topic";
         let topic = self.view.image().topics.by_text(topic).ok_or(missing)?.id;
         let leader = Leader::find(self, &log.peers, topic, PARTITION).ok_or("it has no leader")?;

@@ -10,7 +10,7 @@ use crate::produce::{Produce, Receipt, Refusal, StreamId};
 /// The most receipts in one response. Most have under a hundred bytes.
 const RECEIPTS_MAX: usize = 1024;
 
-/// The stand-in holds each produce until it has the receipt, so its bound on memory is also one for this.
+/// The stand-in keeps each produce until it has the receipt, so its bound on memory is also one for this.
 #[derive(Debug, Default)]
 pub(crate) struct Intake {
     stream: Option<StreamId>,

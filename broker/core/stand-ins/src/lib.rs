@@ -1,6 +1,6 @@
 //! A *stand-in* is an in-sync replica of a diskless partition that acts as its leader for the clients of one zone.
 //!
-//! It holds their produces for a window, uploads the batches, and *delivers* pointers to the leader in a numbered *stream*.
+//! It queues their produces for a window, uploads the batches, and *delivers* pointers to the leader in a numbered *stream*.
 //! The leader runs the produces of each client connection as if that connection were its own, and returns a *receipt* for
 //! each. So only the leader validates, orders and acknowledges. A leader in the client's zone takes the same steps.
 //!
@@ -20,6 +20,6 @@ mod share_clients;
 mod stand_ins;
 
 pub use produce::{Outcome, RequestFields};
-pub use send::Held;
+pub use send::Enqueued;
 pub use share_clients::ShareClients;
 pub use stand_ins::StandIns;

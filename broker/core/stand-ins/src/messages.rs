@@ -6,7 +6,8 @@ use std::borrow::Cow;
 use bytes::Bytes;
 use ottla_parcels::{ParcelId, Pointer};
 use ottla_peers::{PeerError, accepted};
-use ottla_replicas::partition::{Acks, NotWritten, Written};
+use ottla_replicas::admission::NotWritten;
+use ottla_replicas::partition::{Acks, Written};
 use ottla_replicas::produce::Relayed;
 use ottla_vocabulary::{
     BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, Offset, PartitionIndex, Principal, Timestamp, TopicId,
@@ -141,7 +142,7 @@ fn batch_receipt(outcome: Outcome, errors_left: &mut usize) -> BatchReceipt<'sta
             log_start_offset: written.log_start.0,
             ..BatchReceipt::default()
         },
-        Err(NotWritten { code, message, mut records, log_start, leader: _ }) => {
+        Err(NotWritten { code, message, mut records, log_start, .. }) => {
             records.truncate(*errors_left);
             *errors_left -= records.len();
             let records = records.into_iter().map(|(batch_index, why)| RecordError { batch_index, reason: why.into() });
@@ -159,11 +160,10 @@ fn batch_receipt(outcome: Outcome, errors_left: &mut usize) -> BatchReceipt<'sta
 fn outcome(receipt: BatchReceipt<'_>) -> Outcome {
     let log_start = Offset(receipt.log_start_offset);
     accepted(receipt.error_code).map_err(|code| NotWritten {
-        code,
         message: receipt.error_message.map(Cow::into_owned),
         records: receipt.record_errors.iter().map(|one| (one.batch_index, one.reason.into_owned())).collect(),
         log_start: (log_start != Offset::NONE).then_some(log_start),
-        leader: None,
+        ..code.into()
     })?;
     Ok(Written {
         base_offset: Offset(receipt.base_offset),

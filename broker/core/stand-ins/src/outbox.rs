@@ -1,4 +1,4 @@
-//! The produces that a stand-in holds, from their arrival until their receipt.
+//! The produces that a stand-in keeps, from their arrival until their receipt.
 //!
 //! Each leader has a stream, which numbers them when they can be delivered. Uploads end in any order, but a produce
 //! waits for all that arrived before it, or for those of its connection if it is urgent.
@@ -13,7 +13,7 @@ use ottla_waiting::Account;
 
 use crate::produce::{Batch, Outcome, Produce};
 
-/// From this many held bytes on, the connections that hold the most wait for their responses before they add more. With a
+/// From this many queued bytes on, the connections that have the most wait for their responses before they add more. With a
 /// store like S3, that is at about 200 MiB/s.
 const PAUSE_BYTES: usize = 64 << 20;
 
@@ -35,7 +35,7 @@ pub(crate) struct Outbox {
     last_serial: i64,
     /// The batches that wait for the end of the window. `None` while no task packs.
     collected: Option<Vec<(Ticket, Batch)>>,
-    /// The number of held batches of each connection and partition.
+    /// The number of queued batches of each connection and partition.
     counts: BTreeMap<(u32, TopicId, PartitionIndex), usize>,
     /// The memory of each connection, and of all.
     connections: BTreeMap<u32, usize>,
@@ -106,8 +106,8 @@ impl Outbox {
         self.streams.values().map(|stream| (stream.serial, stream.next_arrival)).collect()
     }
 
-    /// Returns whether a produce from before these [`Outbox::ends`] is still held.
-    pub(crate) fn holds_before(&self, ends: &BTreeMap<i64, i64>) -> bool {
+    /// Returns whether a produce from before these [`Outbox::ends`] is still queued.
+    pub(crate) fn has_produce_before(&self, ends: &BTreeMap<i64, i64>) -> bool {
         self.streams
             .values()
             .any(|one| ends.get(&one.serial).is_some_and(|end| one.entries.range(..end).next().is_some()))
@@ -117,8 +117,8 @@ impl Outbox {
         self.streams.values().any(|stream| stream.delivered < stream.next_arrival)
     }
 
-    /// Returns whether a connection has a held batch for a partition.
-    pub(crate) fn holds(&self, connection: u32, topic: TopicId, index: PartitionIndex) -> bool {
+    /// Returns whether a connection has a queued batch for a partition.
+    pub(crate) fn has_batch(&self, connection: u32, topic: TopicId, index: PartitionIndex) -> bool {
         self.counts.contains_key(&(connection, topic, index))
     }
 
@@ -192,7 +192,7 @@ impl Outbox {
         Some(entry)
     }
 
-    /// Ends a stream if it holds nothing. Returns whether it has ended.
+    /// Ends a stream if it is empty. Returns whether it has ended.
     pub(crate) fn end_if_idle(&mut self, leader: NodeId) -> bool {
         self.streams.extract_if(leader..=leader, |_, stream| stream.entries.is_empty()).next().is_some()
     }
@@ -229,13 +229,13 @@ impl Stream {
     }
 
     fn number_ready(&mut self) {
-        let mut held = BTreeSet::new();
+        let mut queued = BTreeSet::new();
         for (arrival, connection) in std::mem::take(&mut self.waiting) {
             let entry = &self.entries[&arrival];
-            if entry.is_ready && (held.is_empty() || (entry.produce.is_urgent && !held.contains(&connection))) {
+            if entry.is_ready && (queued.is_empty() || (entry.produce.is_urgent && !queued.contains(&connection))) {
                 self.number(arrival);
             } else {
-                held.insert(connection);
+                queued.insert(connection);
                 self.waiting.push((arrival, connection));
             }
         }
@@ -265,7 +265,7 @@ mod tests {
 
     const LEADER: NodeId = NodeId(1);
 
-    /// Holds a produce in a window of its own, and returns the result of a failed upload.
+    /// Queues a produce in a window of its own, and returns the result of a failed upload.
     fn window(outbox: &mut Outbox, text: &'static str) -> Vec<(Ticket, Option<Pointer>)> {
         outbox.push(LEADER, Entry { produce: produce(7, text), replies: Vec::new(), account: None, is_ready: false });
         outbox.take_collected().unwrap().into_iter().map(|(ticket, _)| (ticket, None)).collect()
@@ -287,7 +287,7 @@ mod tests {
         outbox.on_shipped(c);
         assert_eq!((next(&outbox), outbox.owed(LEADER)), (Some((2, "c".into())), Some(2)));
         for number in [1, 0, 2] {
-            assert!(outbox.holds(7, TopicId::default(), PartitionIndex(0)) && !outbox.end_if_idle(LEADER));
+            assert!(outbox.has_batch(7, TopicId::default(), PartitionIndex(0)) && !outbox.end_if_idle(LEADER));
             outbox.remove(LEADER, number).unwrap();
         }
         assert!(
@@ -321,8 +321,8 @@ mod tests {
         };
         use Room::{Little, None, Plenty};
         let expected = [[Plenty, Plenty], [Little, Plenty], [None, Little], [None, None]];
-        assert_eq!([63, 64, 128, 256].map(|held| room(held, usize::MAX)), expected);
-        assert_eq!([7, 8, 12, 16].map(|held| room(held, 16 << 20)), expected);
+        assert_eq!([63, 64, 128, 256].map(|queued| room(queued, usize::MAX)), expected);
+        assert_eq!([7, 8, 12, 16].map(|queued| room(queued, 16 << 20)), expected);
     }
 
     #[test]

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_records::BatchHeader;
-use ottla_replicas::openings::OpeningBatch;
-use ottla_replicas::partition::{Acks, NotWritten, Written};
+use ottla_replicas::admission::{NotWritten, OpeningBatch};
+use ottla_replicas::partition::{Acks, Written};
 use ottla_replicas::produce::{OWN_WORK_MIN, Relayed};
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, LeaderEpoch, NodeId, PartitionIndex, Principal, TopicId};
 
-/// The longest time that a batch is held: the default of `delivery.timeout.ms`.
+/// The longest time that a batch is queued: the default of `delivery.timeout.ms`.
 const TIMEOUT_MAX: Duration = Duration::from_secs(120);
 
-/// About the memory of a held batch besides its bytes. Its fields in a delivery take less.
+/// About the memory of a queued batch besides its bytes. Its fields in a delivery take less.
 const BATCH_OVERHEAD: usize = 512;
 
 /// The result of producing a batch.

@@ -4,7 +4,7 @@ mod line;
 
 use std::sync::Arc;
 
-use ottla_replicas::openings::OpeningBatch;
+use ottla_replicas::admission::OpeningBatch;
 use ottla_vocabulary::{Duration, NodeId, Offset};
 use ottla_waiting::{BoxFuture, Watched, before, ranks};
 use ottla_wire::{FetchRequest, FetchResponse};
@@ -87,8 +87,7 @@ impl StandIns {
     /// Keeps a producer's second batch from overtaking a first one that it will send again.
     pub(crate) fn note_opening(&self, opening: Option<OpeningBatch>, outcome: &Outcome) {
         if let Some(opening) = opening {
-            let error = outcome.as_ref().err().map(|refused| refused.code);
-            self.replicas.refused_openings.on_outcome(opening, error, self.now());
+            self.replicas.admission.order.on_outcome(opening, outcome.as_ref().err(), self.now());
         }
     }
 

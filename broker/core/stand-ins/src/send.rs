@@ -10,11 +10,11 @@ use std::sync::Arc;
 use futures_channel::oneshot;
 use ottla_config::memory::Part;
 use ottla_metadata::Image;
-use ottla_replicas::partition::{Acks, NotWritten};
+use ottla_replicas::admission::{NotWritten, Reason};
+use ottla_replicas::partition::Acks;
 use ottla_replicas::produce::Relayed;
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, PartitionIndex, TopicId};
 use ottla_waiting::{Account, BoxFuture};
-use ottla_wire::ErrorCode;
 
 use crate::choice;
 use crate::outbox::{Entry, Outbox, Room};
@@ -27,19 +27,19 @@ const DELIVERY_BYTES_MAX: usize = 8 << 20;
 /// How often a stopping broker looks at its outbox.
 const SETTLE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The batches of a request, after [`StandIns::hold`].
-pub struct Held {
+/// The batches of a request, after [`StandIns::enqueue`].
+pub struct Enqueued {
     /// For each batch, its outcome, or `None` if it takes the ordinary path. Dropping an outcome cancels nothing.
     pub outcomes: Vec<Option<BoxFuture<Outcome>>>,
     /// Whether the connection may send more before these have their outcomes.
     pub may_overlap: bool,
 }
 
-/// Where a held batch goes.
+/// Where a queued batch goes.
 struct Destination {
     leader: NodeId,
     epoch: LeaderEpoch,
-    /// It is held only because it must not overtake an earlier batch.
+    /// It is queued only because it must not overtake an earlier batch.
     is_queued_only: bool,
 }
 
@@ -50,12 +50,12 @@ impl StandIns {
     }
 
     /// Takes those authorized batches of a request that go through the store.
-    pub fn hold(
+    pub fn enqueue(
         self: &Arc<Self>,
         image: &Image,
         fields: &RequestFields,
         batches: &[(TopicId, PartitionIndex, &[u8])],
-    ) -> Held {
+    ) -> Enqueued {
         let room = self.room(fields);
         let (mut by_leader, mut may_overlap) = (BTreeMap::<_, Vec<_>>::new(), room == Room::Plenty);
         let take = |&(topic, index, bytes): &(TopicId, PartitionIndex, &[u8])| -> Option<BoxFuture<Outcome>> {
@@ -64,7 +64,7 @@ impl StandIns {
             // The pause empties the queue, so that the next batch takes the ordinary path.
             may_overlap &= !is_queued_only && refusal.is_none();
             if let Some(refusal) = refusal {
-                return Some(Box::pin(ready(Err(refusal))));
+                return Some(Box::pin(ready(Err(self.replicas.admission.refuse(refusal)))));
             }
             let ((reply, outcome), relayed) = (oneshot::channel(), Relayed { pointer: None, follows_refusal: false });
             let batch = Batch { topic, index, epoch, bytes: self.courier.copy(bytes), relayed };
@@ -77,15 +77,15 @@ impl StandIns {
             _ => None,
         };
         by_leader.into_iter().for_each(|(leader, batches)| self.split(leader, fields, only, batches));
-        Held { outcomes, may_overlap }
+        Enqueued { outcomes, may_overlap }
     }
 
-    /// Waits, within a bound, until the produces that are held now have their outcomes. Later ones travel at once, as
+    /// Waits, within a bound, until the produces that are queued now have their outcomes. Later ones travel at once, as
     /// bytes. A broker calls this when it stops, because its clients would otherwise lose or repeat a window of records.
     pub async fn settle(&self) {
         self.courier.retire();
         let ends = self.outbox.read(Outbox::ends);
-        self.wait_while(|outbox| outbox.holds_before(&ends)).await;
+        self.wait_while(|outbox| outbox.has_produce_before(&ends)).await;
     }
 
     /// Waits, within a bound, until the leaders have taken all produces. They refuse those of a broker that has left.
@@ -103,7 +103,7 @@ impl StandIns {
     fn room(&self, fields: &RequestFields) -> Room {
         let within = |bytes| self.outbox.read(|outbox| outbox.room(fields.connection, bytes));
         match within(self.budget_bytes()) {
-            // A refused batch would be lost. Beyond the budget, its request keeps its memory, which holds producers back.
+            // A refused batch would be lost. Beyond the budget, its request keeps its memory, which slows producers down.
             Room::None if fields.acks == Acks::None && within(self.budget_bytes().saturating_mul(4)) != Room::None => {
                 Room::Little
             }
@@ -129,8 +129,8 @@ impl StandIns {
         }
         // A batch that is appended before its upload would delay those of other zones by a second window.
         let crosses = choice::is_diskless(image, topic) && choice::candidates(image, partition).next().is_some();
-        let is_held = crosses || self.outbox.read(|outbox| outbox.holds(fields.connection, id, index));
-        is_held.then(|| to(self.own(), !crosses))
+        let is_queued = crosses || self.outbox.read(|outbox| outbox.has_batch(fields.connection, id, index));
+        is_queued.then(|| to(self.own(), !crosses))
     }
 
     /// A batch that fits no request would end the stream that other clients share.
@@ -145,13 +145,13 @@ impl StandIns {
         let of_topic = self.replicas.get(place.0, place.1).map_or(usize::MAX, |one| one.message_bytes_max());
         let (limit, key) = (of_topic, "max.message.bytes").min((of_request, "socket.request.max.bytes"));
         if limit < bytes {
-            let message = Some(format!("{key}: a batch may have {limit} bytes (got {bytes})"));
-            return Some(NotWritten { message, ..ErrorCode::MessageTooLarge.into() });
+            return Some(Reason::TooLarge.with(format_args!("{key}: a batch may have {limit} bytes (got {bytes})")));
         }
-        (room == Room::None).then(|| {
+        if room == Room::None {
             self.view.usage(Part::Store).count_refusal();
-            ErrorCode::RequestTimedOut.into()
-        })
+            return Some(Reason::BacklogFull.into());
+        }
+        None
     }
 
     /// Adds the batches for one leader to the outbox, as produces that each fit a delivery. `only` is the partition of

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use ottla_node::{Node, NodeMetrics};
+use ottla_replicas::admission::REASONS;
 use ottla_replicas::counts::{BrokerCount, TopicCount, Traffic};
 use ottla_replicas::metrics::PartitionMetrics;
 
@@ -29,6 +30,9 @@ pub(super) fn render(page: &mut Page, node: &Node, measures: &NodeMetrics) {
         ("ottla_held_batches_dropped_total", BrokerCount::DroppedHeldBatches),
     ] {
         page.add(name, &[], node.replicas.counts.get(count));
+    }
+    for &(reason, label, ..) in REASONS {
+        page.add("ottla_refused_batches_total", &[label], node.replicas.admission.refusals(reason));
     }
     // As in Kafka 4, older message formats are refused before validation, and are never sent.
     page.add("kafka_server_brokertopicmetrics_invalidmagicnumberrecords_total", &[], 0);

@@ -3,6 +3,7 @@
 mod calls;
 mod librdkafka;
 mod producers;
+mod refusals;
 mod routed_faults;
 mod routed_flows;
 mod routed_produces;

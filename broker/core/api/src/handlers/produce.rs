@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_records::{BatchView, Codec};
-use ottla_replicas::openings::OpeningBatch;
-use ottla_replicas::partition::{Acks, Admission, NotWritten};
-use ottla_replicas::produce::{Expansion, ProduceOptions};
+use ottla_replicas::admission::{Expansion, NotWritten, OpeningBatch, Reason};
+use ottla_replicas::partition::{Acks, Verification};
+use ottla_replicas::produce::ProduceOptions;
 use ottla_vocabulary::{NodeId, Now, PartitionIndex, TopicId};
 use ottla_waiting::{MaybeReady, wake_together};
 use ottla_wire::produce_response::{
@@ -22,11 +22,11 @@ use ottla_wire::produce_response::{
 };
 use ottla_wire::{ApiKey, Budget, ErrorCode, Message, ProduceRequest, ProduceResponse, Reader, Records, RequestHeader};
 
-use self::pending::{Outcome, Outcomes, produce_each, produce_later};
+use self::pending::{Job, Outcome, Outcomes, produce_each, produce_later};
 use crate::call::zones::{Cause, Path};
 use crate::call::{
-    Answer, Apis, Close, Context, Encoded, ErrorCounts, Failure, Handled, Job, Operation, Overlap, PartitionWork,
-    Resource, TopicWork, WEIGHT_USUAL, millis, now, topics,
+    Answer, Apis, Close, Context, Encoded, ErrorCounts, Failure, Handled, Operation, Overlap, PartitionWork, Resource,
+    TopicWork, WEIGHT_USUAL, millis, now, topics,
 };
 
 /// The first version whose responses include the current leader and its endpoint.
@@ -71,9 +71,9 @@ pub(crate) fn handle<'a>(
         || transactional_id.is_some_and(|id| context.allows(Operation::Write, Resource::TransactionalId(id)));
     let AnyBatch { is_transactional, is_compressed, openings, bytes } = AnyBatch::of(request);
     let refusal = if is_transactional && !may_transact() {
-        Some(ErrorCode::TransactionalIdAuthorizationFailed)
+        Some(Reason::TransactionDenied)
     } else if acks.is_none() {
-        Some(ErrorCode::InvalidRequiredAcks)
+        Some(Reason::InvalidAcks)
     } else {
         None
     };
@@ -85,7 +85,7 @@ pub(crate) fn handle<'a>(
         principal: Some(context.peer.principal.clone()),
         acks: acks.unwrap_or(Acks::All),
         timeout: millis(request.timeout_ms),
-        admission: Admission::Unchecked,
+        verification: Verification::Unchecked,
         expansion: Expansion::new(is_compressed),
         is_routed: apis.stand_ins(context).is_some(),
         relayed: None,
@@ -95,7 +95,7 @@ pub(crate) fn handle<'a>(
     let routed = options.is_routed.then(|| Arc::clone(apis));
     let ((written, overlap), weight) = match &apis.node.stand_ins {
         None => (write(topics), WEIGHT_USUAL),
-        Some(stand_ins) => diskless::hold(stand_ins, context, topics, (transactional_id, &options), write),
+        Some(stand_ins) => diskless::split(stand_ins, context, topics, (transactional_id, &options), write),
     };
     let answer = move |context: &Context<'_>, mut written: Vec<TopicWork<'_, Outcome>>| {
         if let Some(apis) = &routed {
@@ -133,7 +133,8 @@ fn append<'a>(
     let act = || match transactional_id {
         Some(id) => in_transaction(apis, id, topics, options.clone(), context.now),
         None => {
-            produce_each(topics, |id, index, batch| apis.node.replicas.produce(id, index, batch, options, context.now))
+            let replicas = &apis.node.replicas;
+            produce_each(replicas, topics, |id, index, batch| replicas.produce(id, index, batch, options, context.now))
         }
     };
     let (outcomes, overlap) = if bytes <= WOKEN_ONCE_BYTES_MAX { wake_together(act) } else { act() };
@@ -156,9 +157,9 @@ fn in_transaction<'a>(
     match apis.node.transactions.produce(transactional_id, &batches, options, now) {
         MaybeReady::Now(produced) => {
             let mut produced = produced.into_iter();
-            produce_each(topics, |_, _, ()| produced.next().expect("every batch was produced"))
+            produce_each(&apis.node.replicas, topics, |_, _, ()| produced.next().expect("every batch was produced"))
         }
-        MaybeReady::Later(produced) => produce_later(topics, produced),
+        MaybeReady::Later(produced) => produce_later(&apis.node.replicas, topics, produced),
     }
 }
 
@@ -171,13 +172,9 @@ fn note_refused<'a>(apis: &Apis, openings: BTreeMap<usize, OpeningBatch>, writte
     let note = move |topics: &[TopicWork<'_, Outcome>]| {
         let now = node.runtime().now().instant;
         for (place, partition) in topics.iter().flat_map(|topic| &topic.partitions).enumerate() {
-            let Some(&opening) = openings.get(&place) else { continue };
-            // The partition itself keeps these producers in order, and a flood of them would displace the others.
-            if partition.work.as_ref().is_err_and(NotWritten::is_for_memory) {
-                continue;
+            if let Some(&opening) = openings.get(&place) {
+                node.replicas.admission.order.on_outcome(opening, partition.work.as_ref().err(), now);
             }
-            let error = partition.work.as_ref().err().map(|refused| refused.code);
-            node.replicas.refused_openings.on_outcome(opening, error, now);
         }
     };
     match written {
@@ -197,7 +194,7 @@ fn note_refused<'a>(apis: &Apis, openings: BTreeMap<usize, OpeningBatch>, writte
 fn batches<'a>(
     context: &Context<'a>,
     request: &ProduceRequest<'a>,
-    refusal: Option<ErrorCode>,
+    refusal: Option<Reason>,
     budget: &mut Budget,
 ) -> Result<Vec<TopicWork<'a, Job<&'a [u8]>>>, Failure> {
     let is_out_of_space = context.is_out_of_space();
@@ -205,9 +202,11 @@ fn batches<'a>(
     for topic in &request.topic_data {
         budget.charge::<TopicWork<'_, ()>>(1)?;
         let known = match refusal {
-            Some(code) => Err(code),
-            None if BY_ID <= context.version() => topics::of_id(context, Operation::Write, TopicId(topic.topic_id)),
-            None => topics::of_name(context, Operation::Write, &topic.name),
+            Some(reason) => Err(reason),
+            None if BY_ID <= context.version() => {
+                topics::of_id(context, Operation::Write, TopicId(topic.topic_id)).map_err(Reason::of)
+            }
+            None => topics::of_name(context, Operation::Write, &topic.name).map_err(Reason::of),
         };
         let id = known.map_or(TopicId(topic.topic_id), |found| found.id);
         budget.charge::<PartitionWork<Job<&[u8]>>>(topic.partition_data.len())?;
@@ -216,12 +215,12 @@ fn batches<'a>(
             let records = match partition.records {
                 Some(Records::Bytes(bytes)) => Ok(bytes),
                 // `Elsewhere` occurs only in messages that the broker builds itself.
-                Some(Records::Elsewhere { .. }) | None => Err(ErrorCode::InvalidRecord),
+                Some(Records::Elsewhere { .. }) | None => Err(Reason::InvalidRecord),
             };
             let work = known.and_then(|found| {
-                topics::has_partition(found, index)?;
-                topics::is_writable(context, found)?;
-                if is_out_of_space { Err(ErrorCode::KafkaStorageError) } else { records }
+                topics::has_partition(found, index).map_err(Reason::of)?;
+                topics::is_writable(context, found).map_err(Reason::of)?;
+                if is_out_of_space { Err(Reason::OutOfSpace) } else { records }
             });
             PartitionWork { index, work }
         });

@@ -2,8 +2,9 @@
 
 use ottla_audit::{Action, Author, Event, TOPIC};
 use ottla_config::memory::Part;
-use ottla_replicas::partition::{Acks, Admission};
-use ottla_replicas::produce::{Expansion, ProduceOptions, Produced};
+use ottla_replicas::admission::Expansion;
+use ottla_replicas::partition::{Acks, Verification};
+use ottla_replicas::produce::{ProduceOptions, Produced};
 use ottla_vocabulary::{Duration, PartitionIndex, Principal, SaslMechanism, TopicId};
 use ottla_wire::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_wire::create_acls_request::AclCreation;
@@ -362,7 +363,7 @@ fn a_batch_that_a_stand_in_delivers_does_not_reach_the_trail() {
         principal: None,
         acks: Acks::All,
         timeout: Duration::from_secs(1),
-        admission: Admission::Unchecked,
+        verification: Verification::Unchecked,
         expansion: Expansion::new(false),
         is_routed: true,
         relayed: None,

@@ -10,7 +10,7 @@ use ottla_disk::Disk;
 use ottla_groups::request::{Commit, Identity, OffsetCommit};
 use ottla_metadata::image::Partition as Described;
 use ottla_records::{BatchBuilder, BatchOptions, batches};
-use ottla_replicas::partition::Admission;
+use ottla_replicas::partition::Verification;
 use ottla_replicas::testing;
 use ottla_vocabulary::{Duration, GroupId, LeaderEpoch, MemberId, NodeId, Offset, TopicId, TopicPartition};
 use ottla_waiting::simulation::Simulated;
@@ -109,7 +109,7 @@ impl World {
         let bytes = builder.finish().unwrap();
         let batch = batches(&bytes).next().unwrap().unwrap();
         let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-        self.partition.append_own(&self.disks, new, EPOCH, Admission::Unchecked, self.runtime.now()).unwrap();
+        self.partition.append_own(&self.disks, new, EPOCH, Verification::Unchecked, self.runtime.now()).unwrap();
     }
 
     fn pass(&self, time: Duration) {

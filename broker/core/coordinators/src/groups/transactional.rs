@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_groups::Reply;
 use ottla_groups::request::OffsetCommit;
-use ottla_replicas::partition::{Admission, Marker, Partition};
+use ottla_replicas::partition::{Marker, Partition, Verification};
 use ottla_transactions::{Outcome, Producer};
 use ottla_vocabulary::{PartitionIndex, Principal};
 use ottla_wire::ErrorCode;
@@ -22,7 +22,7 @@ impl GroupCoordinators {
         &self,
         index: PartitionIndex,
         producer: Producer,
-        admission: Admission,
+        verification: Verification,
         commit: OffsetCommit,
         client: Principal,
     ) -> Result<Reply, ErrorCode> {
@@ -38,7 +38,8 @@ impl GroupCoordinators {
             let decision = hosted.shard.decide_commit(journal.now, commit);
             if !decision.records.is_empty() {
                 let reserved = hosted.reserve(journal, claim.as_ref(), &decision.records, true);
-                let append = |()| journal.append_in_transaction(hosted.encode(&decision.records), producer, admission);
+                let append =
+                    |()| journal.append_in_transaction(hosted.encode(&decision.records), producer, verification);
                 if let Err(code) = reserved.and_then(append) {
                     hosted.ledger.settle(&hosted.shard, claim.as_ref());
                     return journal.reply(to, Err(code));

@@ -2,7 +2,7 @@
 
 use ottla_groups::Reply;
 use ottla_groups::request::OffsetCommit;
-use ottla_replicas::partition::{Admission, FirstBatch, Partition};
+use ottla_replicas::partition::{FirstBatch, Partition, Verification};
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{PartitionIndex, Principal, Sequence};
 use ottla_wire::ErrorCode;
@@ -25,13 +25,13 @@ impl Transactions {
     ) -> Result<Reply, ErrorCode> {
         let (groups, disks) = (&self.shared.groups, &self.shared.disks);
         let partition = index.and_then(|index| groups.partition(index)).ok_or(ErrorCode::NotCoordinator)?;
-        let mut admission = Admission::Unchecked;
+        let mut verification = Verification::Unchecked;
         if self.enlists(version) {
             let (first, now) = (FirstBatch { producer, sequence: Sequence(0), version }, disks.runtime().now().instant);
-            let asked = partition.soon(disks, move |partition: &Partition| partition.admission(first, now));
-            admission = asked.get().await.map_err(|_| ErrorCode::NotCoordinator)?;
+            let asked = partition.soon(disks, move |partition: &Partition| partition.verification(first, now));
+            verification = asked.get().await.map_err(|_| ErrorCode::NotCoordinator)?;
         }
-        if let Admission::Guarded(_) = admission {
+        if let Verification::Guarded(_) = verification {
             let (partitions, adds) = (vec![partition.name.clone()], version.bumps_epoch().then_some(version));
             match self.enlist(Enlistment { id, producer, partitions, adds }).await[0] {
                 ErrorCode::None => {}
@@ -41,6 +41,6 @@ impl Transactions {
                 code => return Err(code),
             }
         }
-        groups.commit_in_transaction(partition.index(), producer, admission, commit, client).await
+        groups.commit_in_transaction(partition.index(), producer, verification, commit, client).await
     }
 }

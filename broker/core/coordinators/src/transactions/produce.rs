@@ -1,10 +1,11 @@
-//! Producing in a transaction. A batch for a partition in which its transaction is open is appended at once. The others are held
+//! Producing in a transaction. A batch for a partition in which its transaction is open is appended at once. The others wait
 //! while the coordinator is asked about all of them together.
 
 use std::sync::Arc;
 
 use ottla_records::{BatchHeader, BatchView};
-use ottla_replicas::partition::{Admission, FirstBatch, NotWritten, Partition};
+use ottla_replicas::admission::{NotWritten, Reason};
+use ottla_replicas::partition::{FirstBatch, Partition, Verification};
 use ottla_replicas::produce::{ProduceOptions, Produced};
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{Now, PartitionIndex, TopicId};
@@ -17,16 +18,14 @@ use super::{COMMIT_TIMEOUT, Enlistment, Transactions};
 /// From this version of Produce on, the broker adds partitions to the transaction.
 const ADDS_PARTITIONS: i16 = 12;
 
-/// A batch that waits for its admission.
-struct Held {
-    /// Its index in the request.
-    place: usize,
+/// A batch that waits for its verification.
+struct Unverified {
     topic: TopicId,
     partition: Arc<Partition>,
     bytes: Waiting,
 }
 
-type Admitted = Result<Admission, NotWritten>;
+type Verified = Result<Verification, NotWritten>;
 
 impl Transactions {
     /// Appends the batches of a request that has transactional ones, and returns them in order. Does not wait for their commits.
@@ -43,36 +42,37 @@ impl Transactions {
             batches.iter().filter_map(|(_, _, bytes)| transactional(bytes)).map(|one| producer_of(&one));
         let producer = producers.next().unwrap_or(Producer::NONE);
         if producers.any(|other| other != producer) {
-            let refuse = |_| Produced::now(Err(ErrorCode::InvalidProducerIdMapping.into()));
+            let refuse = |_| replicas.refuse(ErrorCode::InvalidProducerIdMapping);
             return MaybeReady::Now(batches.iter().map(refuse).collect());
         }
-        let (mut held, mut admissions) = (Vec::new(), Vec::new());
-        let mut begin = |place, topic, index, bytes| {
+        let (mut waiting, mut verifications) = (Vec::new(), Vec::new());
+        let mut begin = |topic, index, bytes| {
             let Some(header) = transactional(bytes).filter(|_| self.enlists(version)) else {
-                return Ok(replicas.produce(topic, index, bytes, &options, now));
+                return Ok(Some(replicas.produce(topic, index, bytes, &options, now)));
             };
             let (partition, first) =
                 (replicas.get(topic, index)?, FirstBatch { producer, sequence: header.base_sequence, version });
-            match partition.soon(&self.shared.disks, move |partition| partition.admission(first, now.instant)) {
-                MaybeReady::Now(Ok(admission @ Admission::Open)) => {
-                    Ok(replicas.produce(topic, index, bytes, &ProduceOptions { admission, ..options.clone() }, now))
+            match partition.soon(&self.shared.disks, move |partition| partition.verification(first, now.instant)) {
+                MaybeReady::Now(Ok(verification @ Verification::Open)) => {
+                    let options = ProduceOptions { verification, ..options.clone() };
+                    Ok(Some(replicas.produce(topic, index, bytes, &options, now)))
                 }
                 MaybeReady::Now(Err(refused)) => Err(refused),
-                admission => {
-                    let bytes = partition.hold(bytes, options.acks, now.instant).ok_or(ErrorCode::RequestTimedOut)?;
-                    held.push(Held { place, topic, partition, bytes });
-                    admissions.push(admission);
-                    // The outcome unless the batch is admitted in time.
-                    Err(ErrorCode::RequestTimedOut.into())
+                verification => {
+                    let bytes =
+                        partition.copy_to_backlog(bytes, options.acks, now.instant).ok_or(Reason::BacklogFull)?;
+                    waiting.push(Unverified { topic, partition, bytes });
+                    verifications.push(verification);
+                    Ok(None)
                 }
             }
         };
-        let outcomes = batches.iter().enumerate().map(|(place, &(topic, index, bytes))| {
-            begin(place, topic, index, bytes).unwrap_or_else(|refused| Produced::now(Err(refused)))
+        let begun = batches.iter().map(|&(topic, index, bytes)| {
+            begin(topic, index, bytes).unwrap_or_else(|refusal| Some(replicas.refuse(refusal)))
         });
-        let mut outcomes: Vec<Produced> = outcomes.collect();
-        if held.is_empty() {
-            return MaybeReady::Now(outcomes);
+        let begun: Vec<Option<Produced>> = begun.collect();
+        if waiting.is_empty() {
+            return MaybeReady::Now(begun.into_iter().flatten().collect());
         }
         let adds = version.bumps_epoch().then_some(version);
         let (this, enlistment) =
@@ -80,52 +80,52 @@ impl Transactions {
         MaybeReady::Later(Box::pin(async move {
             // With acks=1 a client may send a timeout of zero.
             let timeout = options.timeout.max(COMMIT_TIMEOUT);
-            let has_overflow = held.iter().any(|held| held.bytes.is_overflow());
+            let has_overflow = waiting.iter().any(|batch| batch.bytes.is_overflow());
             let deadline = this.shared.disks.sleep(if has_overflow { COMMIT_TIMEOUT } else { timeout });
-            let admitted = before(deadline, this.admit(enlistment, &held, admissions)).await;
-            wake_together(|| {
-                for (held, admitted) in held.into_iter().zip(admitted.unwrap_or_default()) {
-                    outcomes[held.place] = this.release(&held, admitted, &options, now);
-                }
-            });
-            outcomes
+            let verified = before(deadline, this.verify(enlistment, &waiting, verifications)).await;
+            let mut verified = waiting.into_iter().zip(verified.unwrap_or_default());
+            let mut append_next = || match verified.next() {
+                Some((batch, verified)) => this.append(&batch, verified, &options, now),
+                None => this.shared.replicas.refuse(Reason::TimedOut),
+            };
+            wake_together(|| begun.into_iter().map(|begun| begun.unwrap_or_else(&mut append_next)).collect())
         }))
     }
 
     /// Asks the coordinator about the partitions that have issued a guard.
-    async fn admit(
+    async fn verify(
         &self,
         mut enlistment: Enlistment,
-        held: &[Held],
-        admissions: Vec<MaybeReady<Admitted>>,
-    ) -> Vec<Admitted> {
-        let mut admitted =
-            all(admissions.into_iter().map(|one| Box::pin(one.get()) as BoxFuture<Admitted>).collect()).await;
+        waiting: &[Unverified],
+        verifications: Vec<MaybeReady<Verified>>,
+    ) -> Vec<Verified> {
+        let mut verified =
+            all(verifications.into_iter().map(|one| Box::pin(one.get()) as BoxFuture<Verified>).collect()).await;
         let guarded: Vec<usize> =
-            (0..held.len()).filter(|one| matches!(admitted[*one], Ok(Admission::Guarded(_)))).collect();
+            (0..waiting.len()).filter(|one| matches!(verified[*one], Ok(Verification::Guarded(_)))).collect();
         if guarded.is_empty() {
-            return admitted;
+            return verified;
         }
-        enlistment.partitions.extend(guarded.iter().map(|one| held[*one].partition.name.clone()));
+        enlistment.partitions.extend(guarded.iter().map(|one| waiting[*one].partition.name.clone()));
         let adds = enlistment.adds.is_some();
         for (one, code) in guarded.into_iter().zip(self.enlist(enlistment).await) {
             if code != ErrorCode::None {
-                admitted[one] = Err(not_enlisted(code, adds));
+                verified[one] = Err(not_enlisted(code, adds));
             }
         }
-        admitted
+        verified
     }
 
-    /// Appends a held batch, within the remaining time of a request that arrived at `received`.
-    fn release(&self, held: &Held, admitted: Admitted, options: &ProduceOptions, received: Now) -> Produced {
+    /// Appends a batch that has waited, within the remaining time of a request that arrived at `received`.
+    fn append(&self, batch: &Unverified, verified: Verified, options: &ProduceOptions, received: Now) -> Produced {
         let now = self.shared.disks.runtime().now();
         let timeout = options.timeout.saturating_sub(now.instant.since(received.instant));
-        match admitted {
-            Ok(admission) => {
-                let options = ProduceOptions { admission, timeout, ..options.clone() };
-                self.shared.replicas.produce(held.topic, held.partition.index(), &held.bytes, &options, now)
+        match verified {
+            Ok(verification) => {
+                let options = ProduceOptions { verification, timeout, ..options.clone() };
+                self.shared.replicas.produce(batch.topic, batch.partition.index(), &batch.bytes, &options, now)
             }
-            Err(refused) => Produced::now(Err(refused)),
+            Err(refusal) => self.shared.replicas.refuse(refusal),
         }
     }
 }
@@ -139,7 +139,7 @@ fn producer_of(header: &BatchHeader) -> Producer {
     Producer { id: header.producer_id, epoch: header.producer_epoch }
 }
 
-/// Translates a coordinator's error for a producer. NOT_ENOUGH_REPLICAS is the one that every client retries without asking for metadata.
+/// Translates a coordinator's error for a producer.
 fn not_enlisted(code: ErrorCode, adds: bool) -> NotWritten {
     match code {
         ErrorCode::ConcurrentTransactions if adds => code.into(),
@@ -151,11 +151,10 @@ fn not_enlisted(code: ErrorCode, adds: bool) -> NotWritten {
         // The coordinator does not know this partition, or another of the request, yet.
         | ErrorCode::UnknownTopicOrPartition
         | ErrorCode::OperationNotAttempted => {
-            let message = format!("Unable to verify that the partition is part of the transaction: {}", code.name());
-            NotWritten { message: Some(message), ..ErrorCode::NotEnoughReplicas.into() }
+            Reason::Unverified.with(format_args!("Unable to verify that the partition is part of the transaction: {}", code.name()))
         }
         ErrorCode::InvalidTxnState | ErrorCode::TransactionAbortable => {
-            NotWritten { message: Some("Partition was not added to the transaction".to_owned()), ..code.into() }
+            NotWritten { code, ..Reason::NotInTransaction.with("Partition was not added to the transaction") }
         }
         _ => code.into(),
     }

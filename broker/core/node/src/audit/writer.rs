@@ -14,7 +14,7 @@ use ottla_controller::{METADATA_DISK, MetadataLogError};
 use ottla_metadata::decide::memory::partition_bytes;
 use ottla_metadata::{Image, Metadata};
 use ottla_records::{BatchBuilder, BatchOptions, BatchView, BuildError, Decompressor, stored_batches};
-use ottla_replicas::partition::{Admission, Partition};
+use ottla_replicas::partition::{Partition, Verification};
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Now, Offset, PartitionIndex};
 use ottla_waiting::Work;
 use ottla_wire::ErrorCode;
@@ -171,7 +171,7 @@ impl Writer<'_> {
         let appending = self.broker.disks.later(partition.disk(), Work::Serve, move || {
             let batch = BatchView::parse(&bytes).map_err(|_| ErrorCode::UnknownServerError)?;
             let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-            partition.append_own(&disks, batch, led_since, Admission::Unchecked, disks.runtime().now())
+            partition.append_own(&disks, batch, led_since, Verification::Unchecked, disks.runtime().now())
         });
         appending.await.map(|appended| appended.last_offset)
     }

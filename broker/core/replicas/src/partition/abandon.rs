@@ -6,13 +6,13 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{NewBatch, Origin};
+use ottla_commit_log::NewBatch;
 use ottla_records::{BatchHeader, import};
 use ottla_vocabulary::Offset;
 use ottla_waiting::{Disks, Work};
 
-use super::write::Appender;
-use super::{Acks, Admission, NotWritten, Partition, Role};
+use super::{Acks, Partition, Role, Source, Verification};
+use crate::admission::NotWritten;
 
 impl Partition {
     /// Queues the work on a disk thread, once a follower has shown that this node really leads. A failure is logged, and
@@ -44,13 +44,8 @@ impl Partition {
         let now = disks.runtime().now();
         let mut header = BatchHeader { max_timestamp: now.wall, ..import::empty(Offset::ZERO, 0) };
         header.seal(&[]);
-        let appender = Appender {
-            origin: Origin::Coordinator,
-            acks: Acks::None,
-            led_since: Some(role.led_since),
-            admission: Admission::Unchecked,
-            client: None,
-        };
-        self.append(disks, NewBatch { header, records: &[] }, appender, now).map(drop)
+        let source =
+            Source::Broker { acks: Acks::None, led_since: Some(role.led_since), verification: Verification::Unchecked };
+        self.append(disks, NewBatch { header, records: &[] }, source, now).map(drop)
     }
 }

@@ -1,12 +1,12 @@
 //! The rules for topics with `ottla.import=true`, whose offsets belong to the program that imports them.
 
-use ottla_commit_log::{Appended, Log};
-use ottla_config::catalogue::IMPORT_KEY;
+use ottla_commit_log::{Appended, Log, Origin};
 use ottla_records::BatchHeader;
-use ottla_vocabulary::{Offset, Timestamp, TopicName};
+use ottla_vocabulary::{Offset, Timestamp};
 use ottla_wire::ErrorCode;
 
-use super::{NotWritten, Partition, PartitionStatus, Phase};
+use super::{Partition, PartitionStatus, Phase};
+use crate::admission::{NotWritten, Reason};
 use crate::settings::TopicSettings;
 
 impl Partition {
@@ -27,35 +27,29 @@ impl Partition {
         };
         self.status.until(Offset(i64::MAX), is_decided).await
     }
-}
 
-/// Returns the error for an import to an ordinary topic, or for an ordinary batch to a topic that imports.
-pub(super) fn mismatch(topic: &TopicName, settings: &TopicSettings) -> NotWritten {
-    if settings.is_held {
-        let message = format!(
-            "Topic {topic} is still copied from another cluster. It accepts producers after `ottla migrate release`."
-        );
-        // Every client retries this code, without asking for metadata.
-        return NotWritten { message: Some(message), ..ErrorCode::NotEnoughReplicas.into() };
+    /// Fails for an import to an ordinary topic, and for an ordinary batch to a topic that imports.
+    pub(crate) fn check_origin(&self, origin: Origin, settings: &TopicSettings) -> Result<(), NotWritten> {
+        let reason = match origin {
+            Origin::Client if settings.is_held => Reason::Held,
+            Origin::Client if settings.imports => Reason::Importing,
+            Origin::Import { .. } if !settings.imports => Reason::NotImporting,
+            _ => return Ok(()),
+        };
+        self.status().role.check_leads()?;
+        Err(reason.with(&self.name.topic))
     }
-    let message = if settings.imports {
-        format!(
-            "Topic {topic} has {IMPORT_KEY}=true, so only a mirror or a restore may write to it. Remove the setting \
-             when that has finished."
-        )
-    } else {
-        format!("Topic {topic} does not have {IMPORT_KEY}=true, so it accepts no batches with their own offsets.")
-    };
-    NotWritten { message: Some(message), ..ErrorCode::PolicyViolation.into() }
 }
 
-/// Returns the result for a marker that ends no transaction in this log, and is not written. A transactional producer
-/// whose batch was rejected still aborts, and its marker would take the offset of the next imported record.
-pub(super) fn skip_marker(log: &Log, header: &BatchHeader) -> Option<Appended> {
-    let is_open = log.producers().get(header.producer_id).is_some_and(|entry| entry.transaction_start.is_some());
-    // A repeated marker must still wait until the original is committed.
+/// Returns whether a batch is a marker that ends no transaction in this log. A transactional producer whose batch was
+/// refused still aborts, and its marker would take the offset of the next imported record.
+pub(super) fn ends_no_transaction(log: &Log, header: &BatchHeader) -> bool {
+    header.attributes.is_control()
+        && log.producers().get(header.producer_id).is_none_or(|entry| entry.transaction_start.is_none())
+}
+
+/// Returns the result for a marker that is not written. If it is a repetition, it must still wait until the original is committed.
+pub(super) fn skipped_marker(log: &Log) -> Appended {
     let last_offset = Offset(log.log_end().0 - 1);
-    let skipped =
-        Appended { base_offset: last_offset, last_offset, duplicate_of: Some(Timestamp::NONE), rolled: false };
-    (header.attributes.is_control() && !is_open).then_some(skipped)
+    Appended { base_offset: last_offset, last_offset, duplicate_of: Some(Timestamp::NONE), rolled: false }
 }

@@ -1,21 +1,16 @@
-//! Keeps a partition's producers within the [budget](crate::producer_budget): admits new ones, and forgets idle ones.
-//!
-//! Refused producers are not remembered, because there is no memory for them. Yet a batch in flight must not overtake a
-//! refused one. So after any refusal, an unknown producer that does not start at sequence 0 first gets its memory, and is
-//! then told to retry. Its retries begin with the earliest batch.
+//! Keeps a partition's producers within the [budget](crate::producer_budget): grants memory to new ones, and forgets idle ones.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use ottla_commit_log::Log;
 use ottla_commit_log::producer_state::ProducerState;
 use ottla_records::BatchHeader;
-use ottla_vocabulary::{Duration, Instant, Now, Principal, ProducerId, Sequence};
+use ottla_vocabulary::{Duration, Instant, Now, Principal, ProducerId};
 use ottla_waiting::Charge;
-use ottla_wire::ErrorCode;
 
-use super::{LogState, NotWritten, Partition};
+use super::{LogState, Partition};
+use crate::admission::Reason;
 use crate::producer_budget::{Grant, PRODUCER_BYTES, ProducerBudget};
 
 /// No producer is forgotten sooner. It is far more than the default delivery timeouts of Java and librdkafka.
@@ -24,25 +19,15 @@ pub(crate) const IDLE_MIN: Duration = Duration::from_secs(900);
 /// The time that producers without a delivery timeout get for their retries after an outage.
 const RETRY_TIME: Duration = Duration::from_secs(180);
 
-const NO_MEMORY: &str = "The broker has no memory for another producer of this user. Send the batch again later.";
-
 /// The memory of a replica's producers.
 #[derive(Debug)]
 pub(super) struct ProducerMemory {
     pub(super) budget: Arc<ProducerBudget>,
     charge: Charge,
     /// The producers that have come to this leader. Empty without a memory limit.
-    admitted: BTreeMap<ProducerId, Admitted>,
-    has_refused: bool,
+    grants: BTreeMap<ProducerId, Grant>,
     /// When the partition was last seen to be unavailable for retries.
     unavailable_at: Instant,
-}
-
-#[derive(Debug)]
-struct Admitted {
-    grant: Grant,
-    /// The highest sequence that was refused only to have the producer retry.
-    doubted: Sequence,
 }
 
 impl ProducerMemory {
@@ -50,69 +35,45 @@ impl ProducerMemory {
         ProducerMemory {
             budget: Arc::clone(budget),
             charge: budget.usage.charge(0),
-            admitted: BTreeMap::new(),
-            has_refused: false,
+            grants: BTreeMap::new(),
             unavailable_at: Instant::default(),
         }
-    }
-}
-
-impl NotWritten {
-    /// Returns whether the batch was refused because there is no memory for its producer.
-    pub fn is_for_memory(&self) -> bool {
-        self.message.as_deref() == Some(NO_MEMORY)
     }
 }
 
 impl LogState {
     /// Updates the memory that the replica's producers count for.
     pub(super) fn count_producers(&mut self) {
-        let count = self.log.producers().producers().len().max(self.producers.admitted.len());
+        let count = self.log.producers().producers().len().max(self.producers.grants.len());
         self.producers.charge.resize(count as u64 * PRODUCER_BYTES + self.guards.bytes());
     }
 
     /// Releases the grants of the producers that the log does not know, and all grants of a former leader.
     pub(super) fn release_grants(&mut self, is_leader: bool) {
         let is_ample = self.producers.budget.is_ample();
-        self.producers.admitted.retain(|producer, admitted| {
-            admitted.grant.of_reserve.take_if(|_| is_ample);
+        self.producers.grants.retain(|producer, grant| {
+            grant.of_reserve.take_if(|_| is_ample);
             is_leader && self.log.producers().get(*producer).is_some()
         });
         self.count_producers();
     }
 
-    /// Fails if a batch needs memory that its user cannot have, or may overtake a batch that did.
-    pub(super) fn admit_producer(
+    /// Charges the user for a producer that has no grant yet. Fails if the producer is new, and its user has no memory left.
+    pub(super) fn grant_memory(
         &mut self,
         header: &BatchHeader,
         principal: Option<&Principal>,
         replicas: usize,
         now: Instant,
-    ) -> Result<(), NotWritten> {
-        let memory = &mut self.producers;
-        if !header.has_producer_id() || !memory.budget.is_limited() {
+    ) -> Result<(), Reason> {
+        let (memory, producer) = (&mut self.producers, header.producer_id);
+        if !header.has_producer_id() || !memory.budget.is_limited() || memory.grants.contains_key(&producer) {
             return Ok(());
         }
-        let is_new = || self.log.producers().get(header.producer_id).is_none();
-        let admitted = match memory.admitted.entry(header.producer_id) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(vacant) => {
-                let Some(grant) = memory.budget.grant(principal, replicas, is_new(), now) else {
-                    memory.has_refused = true;
-                    // Every client retries this code, without asking for metadata.
-                    return Err(NotWritten {
-                        message: Some(NO_MEMORY.to_owned()),
-                        ..ErrorCode::NotEnoughReplicas.into()
-                    });
-                };
-                vacant.insert(Admitted { grant, doubted: Sequence(0) })
-            }
-        };
-        if memory.has_refused && admitted.doubted.0 < header.base_sequence.0 && is_new() {
-            admitted.doubted = header.base_sequence;
-            self.count_producers();
-            return Err(NotWritten::too_early(header));
-        }
+        let is_new = self.log.producers().get(producer).is_none();
+        let grant = memory.budget.grant(principal, replicas, is_new, now).ok_or(Reason::ProducerMemory)?;
+        memory.grants.insert(producer, grant);
+        self.count_producers();
         Ok(())
     }
 }

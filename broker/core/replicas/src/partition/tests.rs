@@ -29,7 +29,7 @@ fn append_one(runtime: &Simulated, disks: &Disks, partition: &Arc<Partition>) {
     let bytes = builder.finish().unwrap();
     let batch = batches(&bytes).next().unwrap().unwrap();
     let new = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-    partition.append_own(disks, new, LeaderEpoch(0), Admission::Unchecked, runtime.now()).unwrap();
+    partition.append_own(disks, new, LeaderEpoch(0), Verification::Unchecked, runtime.now()).unwrap();
 }
 
 /// Makes the partition a follower in this epoch, and returns its next fetch.

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_commit_log::NewBatch;
 use ottla_commit_log::producer_state::{ProducerEntry, ProducerState};
-use ottla_commit_log::{NewBatch, Origin};
 use ottla_records::control::control_batch;
 use ottla_records::{BatchHeader, BatchOptions, BatchView, ControlRecordType, EndTransactionMarker, TimestampType};
 use ottla_transactions::{Outcome, Producer, TransactionVersion};
@@ -16,8 +16,8 @@ use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Now, ProducerEpoch, Produ
 use ottla_waiting::Disks;
 use ottla_wire::ErrorCode;
 
-use super::write::Appender;
-use super::{Acks, Appended, NotWritten, Partition};
+use super::{Appended, Partition};
+use crate::admission::{NotWritten, Reason};
 
 /// The maximum number of guards per partition. Beyond it the oldest guard is revoked, and its producer retries.
 const GUARDS_MAX: usize = 1024;
@@ -43,7 +43,7 @@ pub struct Marker {
 
 /// The condition under which a batch is appended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Admission {
+pub enum Verification {
     /// None: the batch is not transactional, or verification is turned off.
     #[default]
     Unchecked,
@@ -58,7 +58,7 @@ pub enum Admission {
 /// Permission to begin one transaction in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Guard {
-    /// A follower does not revoke guards, so they hold for one leadership only.
+    /// A follower does not revoke guards, so they are valid for one leadership only.
     led_since: LeaderEpoch,
     number: u64,
 }
@@ -116,52 +116,51 @@ impl Guards {
     }
 
     /// Checks a batch that is about to be appended.
-    pub(super) fn admit(
+    pub(super) fn check(
         &self,
-        admission: Admission,
+        verification: Verification,
         header: &BatchHeader,
         producers: &ProducerState,
         led_since: LeaderEpoch,
     ) -> Result<(), NotWritten> {
-        if admission == Admission::Unchecked {
+        if verification == Verification::Unchecked {
             return Ok(());
         }
         let (entry, epoch) = (producers.get(header.producer_id), header.producer_epoch);
-        let refuse = |code: ErrorCode, why: &str| Err(NotWritten { message: Some(why.to_owned()), ..code.into() });
-        let guard = match admission {
+        let guard = match verification {
             // A transaction cannot be bumped beyond the highest epoch.
-            Admission::BumpedMarker if is_open(entry, epoch) && epoch != ProducerEpoch(i16::MAX) => {
-                return refuse(ErrorCode::InvalidProducerEpoch, "The marker belongs to an earlier transaction");
+            Verification::BumpedMarker if is_open(entry, epoch) && epoch != ProducerEpoch(i16::MAX) => {
+                return Err(Reason::Fenced.with("The marker belongs to an earlier transaction"));
             }
-            Admission::Unchecked | Admission::BumpedMarker => return Ok(()),
+            Verification::Unchecked | Verification::BumpedMarker => return Ok(()),
             // The log itself rejects a fenced producer.
             _ if is_open(entry, epoch) || is_fenced(entry, epoch) => return Ok(()),
-            Admission::Open => {
-                return refuse(ErrorCode::InvalidTxnState, "Record was not part of an ongoing transaction");
+            Verification::Open => {
+                return Err(Reason::NotInTransaction.with("Record was not part of an ongoing transaction"));
             }
-            Admission::Guarded(guard) => guard,
+            Verification::Guarded(guard) => guard,
         };
         let issued = self.by_producer.get(&header.producer_id);
         match issued.filter(|issued| issued.guard == guard && guard.led_since == led_since) {
-            // Every client retries this code. If the transaction has ended, the next verification says so.
-            None => refuse(ErrorCode::NotEnoughReplicas, "The transaction must be verified again"),
+            // If the transaction has ended, the next verification says so.
+            None => Err(Reason::Unverified.with("The transaction must be verified again")),
             Some(issued) if entry.is_none() && issued.first_sequence.0 < header.base_sequence.0 => {
                 let (id, got, expected) = (header.producer_id.0, header.base_sequence.0, issued.first_sequence.0);
                 let why = format!("The first batch of producer {id} must have sequence {expected}; got {got}");
-                refuse(ErrorCode::OutOfOrderSequenceNumber, &why)
+                Err(Reason::OutOfOrder.with(why))
             }
             Some(_) => Ok(()),
         }
     }
 
     /// Revokes the guard of a producer whose transaction has begun or ended.
-    pub(super) fn on_appended(&mut self, header: &BatchHeader, admission: Admission) {
+    pub(super) fn on_appended(&mut self, header: &BatchHeader, verification: Verification) {
         if !header.attributes.is_transactional() {
             return;
         }
         // With KIP-890 a marker has the epoch of the next transaction, whose first batch may be waiting for this very marker.
         let is_for_next = |issued: &Issued| {
-            admission == Admission::BumpedMarker
+            verification == Verification::BumpedMarker
                 && issued.version.bumps_epoch()
                 && issued.epoch == header.producer_epoch
         };
@@ -195,16 +194,14 @@ impl Partition {
     ///
     /// # Errors
     /// When the partition is not led here, or its log is not open.
-    pub fn admission(&self, first: FirstBatch, now: Instant) -> Result<Admission, NotWritten> {
+    pub fn verification(&self, first: FirstBatch, now: Instant) -> Result<Verification, NotWritten> {
         self.log.with(|slot| {
             let status = self.status();
-            if !status.role.is_leader {
-                return Err(NotWritten::not_leader(status.role));
-            }
+            status.role.check_leads()?;
             let state = slot.as_mut().ok_or_else(|| status.absence())?;
             let (entry, epoch) = (state.log.producers().get(first.producer.id), first.producer.epoch);
             if is_open(entry, epoch) || is_fenced(entry, epoch) {
-                return Ok(Admission::Open);
+                return Ok(Verification::Open);
             }
             let is_new = entry.is_none() && !state.guards.by_producer.contains_key(&first.producer.id);
             if is_new && state.producers.budget.is_exceeded() {
@@ -212,7 +209,7 @@ impl Partition {
             }
             let guard = state.guards.issue(first, status.role.led_since, now);
             state.count_producers();
-            Ok(Admission::Guarded(guard))
+            Ok(Verification::Guarded(guard))
         })
     }
 
@@ -243,10 +240,9 @@ impl Partition {
         let bytes = control_batch(options, kind, now.wall, &value).expect("a marker is small and not compressed");
         let batch = BatchView::parse(&bytes).expect("a batch that was just built can be read");
         let batch = NewBatch { header: *batch.header(), records: batch.records_bytes() };
-        let admission = if marker.version.bumps_epoch() { Admission::BumpedMarker } else { Admission::Unchecked };
-        let appender = Appender { origin: Origin::Coordinator, acks: Acks::All, led_since, admission, client: None };
-        let appended =
-            self.count_append(bytes.len(), self.append(disks, batch, appender, now)).map_err(|refused| refused.code)?;
+        let verification =
+            if marker.version.bumps_epoch() { Verification::BumpedMarker } else { Verification::Unchecked };
+        let appended = self.append_own(disks, batch, led_since, verification, now)?;
         self.offer_marker(appended.last_offset);
         Ok(appended)
     }
@@ -300,7 +296,7 @@ mod tests {
 
     fn admit(guards: &Guards, guard: Guard, sequence: i32, led_since: LeaderEpoch) -> Result<(), ErrorCode> {
         let (header, producers) = (header(5, sequence, false), ProducerState::default());
-        guards.admit(Admission::Guarded(guard), &header, &producers, led_since).map_err(|refused| refused.code)
+        guards.check(Verification::Guarded(guard), &header, &producers, led_since).map_err(|refused| refused.code)
     }
 
     #[test]
@@ -308,7 +304,7 @@ mod tests {
         let mut guards = Guards::default();
         let guard = issue(&mut guards, 0, 0, ORIGINAL);
         assert_eq!((admit(&guards, guard, 0, LED), admit(&guards, guard, 0, LeaderEpoch(5))), (Ok(()), REVOKED));
-        guards.on_appended(&header(5, -1, true), Admission::Unchecked);
+        guards.on_appended(&header(5, -1, true), Verification::Unchecked);
         let next = issue(&mut guards, 0, 0, ORIGINAL);
         assert_eq!((admit(&guards, guard, 0, LED), admit(&guards, next, 0, LED)), (REVOKED, Ok(())));
     }
@@ -317,9 +313,9 @@ mod tests {
     fn with_epoch_bumps_the_marker_of_the_previous_transaction_leaves_the_guard() {
         let mut guards = Guards::default();
         let guard = issue(&mut guards, 0, 0, EPOCH_BUMP);
-        guards.on_appended(&header(5, -1, true), Admission::BumpedMarker);
+        guards.on_appended(&header(5, -1, true), Verification::BumpedMarker);
         assert_eq!(admit(&guards, guard, 0, LED), Ok(()));
-        guards.on_appended(&header(6, -1, true), Admission::BumpedMarker);
+        guards.on_appended(&header(6, -1, true), Verification::BumpedMarker);
         assert_eq!(admit(&guards, guard, 0, LED), REVOKED);
     }
 
@@ -327,7 +323,7 @@ mod tests {
     fn a_marker_without_an_epoch_bump_revokes_every_guard() {
         let mut guards = Guards::default();
         let guard = issue(&mut guards, 0, 0, EPOCH_BUMP);
-        guards.on_appended(&header(5, -1, true), Admission::Unchecked);
+        guards.on_appended(&header(5, -1, true), Verification::Unchecked);
         assert_eq!(admit(&guards, guard, 0, LED), REVOKED);
     }
 

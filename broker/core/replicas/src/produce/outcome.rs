@@ -10,7 +10,8 @@ use ottla_vocabulary::Instant;
 use ottla_waiting::{BoxFuture, Inbox, all, before};
 use ottla_wire::ErrorCode;
 
-use crate::partition::{CommitWatch, NotWritten, Written};
+use crate::admission::NotWritten;
+use crate::partition::{CommitWatch, Written};
 use crate::replicas::Replicas;
 
 type Outcome = Result<Written, NotWritten>;
@@ -41,8 +42,13 @@ pub(super) struct Uncommitted {
 
 impl Produced {
     /// Wraps an outcome that is known at once.
-    pub fn now(outcome: Outcome) -> Produced {
+    pub(crate) fn now(outcome: Outcome) -> Produced {
         Produced { is_appended: outcome.is_ok(), is_appended_later: None, stage: Stage::Decided(outcome) }
+    }
+
+    /// Wraps the outcome of a batch that is not appended yet.
+    pub(crate) fn later(outcome: impl Future<Output = Outcome> + Send + 'static) -> Produced {
+        Produced { is_appended: false, is_appended_later: None, stage: Stage::Other(Box::pin(outcome)) }
     }
 
     /// Returns whether the outcome is known.

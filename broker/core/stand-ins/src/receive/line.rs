@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Poll;
 
-use ottla_replicas::partition::{Acks, Admission};
-use ottla_replicas::produce::{Expansion, ProduceOptions, Produced, Relayed};
+use ottla_replicas::admission::{Expansion, Reason};
+use ottla_replicas::partition::{Acks, Verification};
+use ottla_replicas::produce::{ProduceOptions, Produced, Relayed};
 use ottla_vocabulary::{Duration, Instant, TopicPartition};
 use ottla_waiting::{Account, Watched};
-use ottla_wire::ErrorCode;
 
 use crate::intake::Intake;
 use crate::produce::{Batch, Produce, Receipt, RequestFields};
@@ -33,7 +33,7 @@ impl StandIns {
                 let receipt = Receipt { number, outcomes, busy: appending + finishing };
                 drop(intake.update_and_wake(|intake| intake.on_finished(stream, receipt)));
             });
-            // A batch that waits for a busy disk holds up the line until its append. Its commit may take a window.
+            // A batch that waits for a busy disk delays the line until its append. Its commit may take a window.
             let awaits_commit = poll_fn(|task| match finish.as_mut().poll(task) {
                 Poll::Ready(()) => Poll::Ready(false),
                 Poll::Pending if are_appended() => Poll::Ready(true),
@@ -64,7 +64,7 @@ impl StandIns {
             principal: fields.principal.clone(),
             acks: fields.acks,
             timeout: fields.deadline.since(now.instant),
-            admission: Admission::Unchecked,
+            verification: Verification::Unchecked,
             expansion: Expansion::new(true),
             is_routed: fields.is_routed,
             relayed: fields.is_routed.then(|| Arc::new(relayed)),
@@ -77,21 +77,21 @@ impl StandIns {
                 .collect(),
         };
         let mut produced = produced.into_iter();
-        let result = |check: Result<(), ErrorCode>| match check {
+        let result = |check: Result<(), Reason>| match check {
             Ok(()) => produced.next().expect("each batch has a result"),
-            Err(code) => Produced::now(Err(code.into())),
+            Err(reason) => self.replicas.refuse(reason),
         };
         checks.into_iter().map(result).collect()
     }
 
     /// Returns the name of a batch's partition, unless its producer may have sent later batches another way.
-    fn check(&self, fields: &RequestFields, batch: &Batch, now: Instant) -> Result<TopicPartition, ErrorCode> {
-        let partition = self.replicas.get(batch.topic, batch.index)?;
+    fn check(&self, fields: &RequestFields, batch: &Batch, now: Instant) -> Result<TopicPartition, Reason> {
+        let partition = self.replicas.get(batch.topic, batch.index).map_err(Reason::of)?;
         if batch.epoch < partition.led_since() {
-            return Err(ErrorCode::NotLeaderOrFollower);
+            return Err(Reason::NotLeader);
         }
         if fields.acks != Acks::None && fields.deadline <= now {
-            return Err(ErrorCode::RequestTimedOut);
+            return Err(Reason::TimedOut);
         }
         Ok(partition.name.clone())
     }
@@ -113,7 +113,7 @@ impl StandIns {
     }
 }
 
-/// Lets other tasks run, because a line may hold seconds of decompression.
+/// Lets other tasks run, because a line may have seconds of decompression.
 fn yield_now() -> impl Future<Output = ()> {
     let mut has_yielded = false;
     poll_fn(move |task| {

@@ -1,4 +1,4 @@
-//! Uploads the held batches once per window, and announces them to all replicas, which then download at the same time.
+//! Uploads the queued batches once per window, and announces them to all replicas, which then download at the same time.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::stand_ins::StandIns;
 use crate::{choice, messages};
 
 /// Deliveries wait for the answers to the announcements, which follow the downloads, for as long as the upload took or for
-/// this long. A pointer that arrives earlier holds up the records behind it, or even costs a second download. Downloads are
+/// this long. A pointer that arrives earlier delays the records behind it, or even costs a second download. Downloads are
 /// faster than uploads, so a replica that does not answer delays little.
 const ANNOUNCEMENT_WAIT_MIN: Duration = Duration::from_millis(50);
 

@@ -78,7 +78,7 @@ impl Stream<'_> {
             let (now, end) = (self.stand_ins.now(), first + produces.len() as i64);
             for batch in produces.iter_mut().flat_map(|produce| &mut produce.batches) {
                 batch.relayed.follows_refusal = BatchHeader::parse(&batch.bytes)
-                    .is_ok_and(|header| replicas.refused_openings.would_overtake(&header, batch.index, now));
+                    .is_ok_and(|header| replicas.admission.order.would_overtake(&header, batch.index, now));
             }
             self.deliver(first, produces).await?;
             drop(outbox.update_and_wake(|outbox| outbox.on_delivered(self.leader, end)));

@@ -1,30 +1,30 @@
-//! Splits a produce: the stand-ins hold its diskless batches, and the others take the ordinary path.
+//! Splits a produce: the stand-ins queue its diskless batches, and the others take the ordinary path.
 //!
-//! A leader holds the batches of a client that is not routed too, but only in a queue. On the ordinary path, at most eight
+//! A leader also queues the batches of a client that is not routed, but does not upload them. On the ordinary path, at most eight
 //! requests overlap, each only after its append. librdkafka sends one for each partition.
 
 use std::sync::Arc;
 
 use ottla_records::crc::crc32c_of_two;
 use ottla_replicas::produce::ProduceOptions;
-use ottla_stand_ins::{Held, RequestFields, StandIns};
+use ottla_stand_ins::{Enqueued, RequestFields, StandIns};
 use ottla_waiting::{BoxFuture, MaybeReady};
 use ottla_wire::ErrorCode;
 
-use super::pending::{OVERLAPPING_BATCHES_MAX, Outcome, Outcomes};
-use crate::call::{Apis, Context, Job, Overlap, PartitionWork, TopicWork, WEIGHT_USUAL};
+use super::pending::{Job, OVERLAPPING_BATCHES_MAX, Outcome, Outcomes};
+use crate::call::{Apis, Context, Overlap, PartitionWork, TopicWork, WEIGHT_USUAL};
 
 /// The weight of a waiting request without its batches, and the bytes of its client id that weigh as much as a batch.
 const REQUEST_WEIGHT: usize = 3;
 const BYTES_OF_WEIGHT: usize = 256;
 
-/// The held bytes that weigh as much as a batch. A connection then holds about 32 MiB at most.
-const HELD_BYTES_OF_WEIGHT: usize = 4096;
+/// The queued bytes that weigh as much as a batch. A connection then keeps about 32 MiB at most.
+const QUEUED_BYTES_OF_WEIGHT: usize = 4096;
 
 type Batches<'a> = Vec<TopicWork<'a, Job<&'a [u8]>>>;
 
-/// Returns the outcomes and overlap of a request, and its weight. `write` appends the batches that are not held.
-pub(super) fn hold<'a>(
+/// Returns the outcomes and overlap of a request, and its weight. `write` appends the batches that are not queued.
+pub(super) fn split<'a>(
     stand_ins: &Arc<StandIns>,
     context: &Context<'_>,
     mut topics: Batches<'a>,
@@ -46,22 +46,22 @@ pub(super) fn hold<'a>(
     let batches = Vec::from_iter(topics.iter().flat_map(|topic| {
         topic.partitions.iter().filter_map(|partition| Some((topic.id, partition.index, partition.work.ok()?)))
     }));
-    let Held { outcomes, may_overlap } = stand_ins.hold(context.view.image, &fields, &batches);
+    let Enqueued { outcomes, may_overlap } = stand_ins.enqueue(context.view.image, &fields, &batches);
     if outcomes.iter().all(Option::is_none) {
         return (write(topics), WEIGHT_USUAL);
     }
     let bytes: usize = batches.iter().map(|(.., bytes)| bytes.len()).sum();
     let of_request = REQUEST_WEIGHT + context.client_id.map_or(0, str::len) / BYTES_OF_WEIGHT;
-    let weight = of_request + batches.len() + bytes / HELD_BYTES_OF_WEIGHT;
+    let weight = of_request + batches.len() + bytes / QUEUED_BYTES_OF_WEIGHT;
     let may_overlap = may_overlap && context.head.throttle_ms == 0 && batches.len() <= OVERLAPPING_BATCHES_MAX;
-    let held = remove_held(&mut topics, outcomes);
+    let queued = remove_queued(&mut topics, outcomes);
     let weight = if topics.is_empty() { weight } else { weight + WEIGHT_USUAL };
     let (written, overlap) = if topics.is_empty() { (Ok(Vec::new()), Overlap::Now) } else { write(topics) };
     let written = match written {
         Ok(written) => MaybeReady::Now(flatten(written)),
         Err(written) => MaybeReady::Later(Box::pin(async { flatten(written.await) })),
     };
-    let outcomes: Outcomes<'a> = Err(Box::pin(merge(held, written)));
+    let outcomes: Outcomes<'a> = Err(Box::pin(merge(queued, written)));
     ((outcomes, overlap.only_if(may_overlap)), weight)
 }
 
@@ -79,8 +79,8 @@ pub(super) fn hint_stand_ins(apis: &Apis, context: &Context<'_>, topics: &mut [T
     }
 }
 
-/// Removes the held batches from `topics`. Returns all partitions of the request, with the outcomes of the held ones.
-fn remove_held<T>(topics: &mut Batches<'_>, outcomes: Vec<Option<T>>) -> Vec<TopicWork<'static, Option<T>>> {
+/// Removes the queued batches from `topics`. Returns all partitions of the request, with the outcomes of the queued ones.
+fn remove_queued<T>(topics: &mut Batches<'_>, outcomes: Vec<Option<T>>) -> Vec<TopicWork<'static, Option<T>>> {
     let (mut outcomes, mut whole) = (outcomes.into_iter(), Vec::new());
     topics.retain(|topic| !topic.partitions.is_empty());
     topics.retain_mut(|topic| {
@@ -102,15 +102,15 @@ fn flatten(topics: Vec<TopicWork<'_, Outcome>>) -> Vec<Outcome> {
 }
 
 async fn merge(
-    held: Vec<TopicWork<'static, Option<BoxFuture<Outcome>>>>,
+    queued: Vec<TopicWork<'static, Option<BoxFuture<Outcome>>>>,
     written: MaybeReady<Vec<Outcome>>,
 ) -> Vec<TopicWork<'static, Outcome>> {
     let (mut written, mut topics) = (written.get().await.into_iter(), Vec::new());
-    for TopicWork { name, id, partitions: asked } in held {
+    for TopicWork { name, id, partitions: asked } in queued {
         let mut partitions = Vec::new();
         for PartitionWork { index, work } in asked {
             let work = match work {
-                Some(held) => held.await,
+                Some(queued) => queued.await,
                 None => written.next().expect("every batch has an outcome"),
             };
             partitions.push(PartitionWork { index, work });

@@ -6,15 +6,20 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_replicas::partition::{NotWritten, Written};
+use ottla_replicas::Replicas;
+use ottla_replicas::admission::{NotWritten, Reason};
+use ottla_replicas::partition::Written;
 use ottla_replicas::produce::Produced;
 use ottla_vocabulary::{PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady};
 
-use crate::call::{Job, Overlap, TopicWork, WEIGHT_USUAL};
+use crate::call::{Overlap, TopicWork, WEIGHT_USUAL};
 
-/// A larger request does not overlap with the next one, so that the responses that a connection holds stay small.
+/// A larger request does not overlap with the next one, so that the responses that a connection keeps stay small.
 pub(super) const OVERLAPPING_BATCHES_MAX: usize = WEIGHT_USUAL;
+
+/// A batch, or the reason why it may not be written.
+pub(super) type Job<T> = Result<T, Reason>;
 
 /// The result of appending a batch.
 pub(super) type Outcome = Result<Written, NotWritten>;
@@ -26,15 +31,16 @@ pub(super) type Outcomes<'a> = Result<Vec<TopicWork<'a, Outcome>>, BoxFuture<Vec
 type Known<'a> = Vec<TopicWork<'a, Option<Outcome>>>;
 
 /// Produces each batch that has no error yet.
-pub(super) fn produce_each<T>(
-    topics: Vec<TopicWork<'_, Job<T>>>,
+pub(super) fn produce_each<'a, T>(
+    replicas: &Replicas,
+    topics: Vec<TopicWork<'a, Job<T>>>,
     mut produce: impl FnMut(TopicId, PartitionIndex, T) -> Produced,
-) -> (Outcomes<'_>, Overlap) {
+) -> (Outcomes<'a>, Overlap) {
     let mut undecided = Vec::new();
     let mut begin = |id, index, batch: Job<T>| {
         let produced = match batch {
             Ok(batch) => produce(id, index, batch),
-            Err(code) => Produced::now(Err(code.into())),
+            Err(reason) => replicas.refuse(reason),
         };
         if produced.is_decided() {
             return Some(produced.conclude());
@@ -53,11 +59,12 @@ pub(super) fn produce_each<T>(
 }
 
 /// Like [`produce_each`], if a future produces the batches.
-pub(super) fn produce_later(
-    topics: Vec<TopicWork<'_, Job<()>>>,
+pub(super) fn produce_later<'a>(
+    replicas: &Replicas,
+    topics: Vec<TopicWork<'a, Job<()>>>,
     produced: BoxFuture<Vec<Produced>>,
-) -> (Outcomes<'_>, Overlap) {
-    let refusal = |_, _, job: Job<()>| job.err().map(|code| Err(NotWritten::from(code)));
+) -> (Outcomes<'a>, Overlap) {
+    let refusal = |_, _, job: Job<()>| job.err().map(|reason| Err(replicas.admission.refuse(reason)));
     let known: Known<'_> = topics.into_iter().map(|topic| topic.map(refusal)).collect();
     let overlap = Overlap::OnceAppended(Arc::default()).only_if(can_overlap(&known));
     (Err(complete_later(known, MaybeReady::Later(produced), overlap.clone())), overlap)

@@ -1,11 +1,12 @@
-//! Remembers the producers whose first batch for a partition was refused, so that their second cannot overtake it.
+//! Keeps the second batch of a producer from overtaking a first one that was refused.
 //!
 //! A log accepts any sequence from a producer that it does not know, because it may have forgotten it (KIP-360). If a
 //! partition becomes writable between two batches in flight, it would append the second and then refuse the first for
 //! good (KAFKA-15591). Kafka 4.5 demands sequence 0 only while a log is empty, which protects only its first producer.
 //!
-//! A new leader has not seen what its predecessor refused, and no field tells an overtaking batch from that of a forgotten
-//! producer. But clients retry in order. So it refuses such a batch once, and the retries begin with the earliest batch.
+//! So a broker remembers the first batches that it has refused. It cannot know those that another broker has refused, and
+//! may have forgotten its own. No field tells an overtaking batch from that of a forgotten producer, but clients retry in
+//! order. In doubt, a partition therefore refuses such a batch once, and the retries begin with the earliest batch.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -16,6 +17,8 @@ use ottla_records::crc::{crc32c, crc32c_of_two};
 use ottla_vocabulary::{Duration, Instant, PartitionIndex, ProducerEpoch, ProducerId, Sequence, TopicPartition, Uuid};
 use ottla_waiting::{Charge, Lock, Usage, ranks};
 use ottla_wire::ErrorCode;
+
+use super::{NotWritten, Reason};
 
 /// How long a refusal counts: the default of `delivery.timeout.ms`, after which the producer has given up.
 const REMEMBERED: Duration = Duration::from_secs(120);
@@ -33,9 +36,9 @@ const REFUSAL_BYTES: u64 = 100;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OpeningBatch(ProducerId, ProducerEpoch, PartitionIndex, u32);
 
-/// The opening batches that this broker has refused, and that their producers will send again.
+/// The batches that this broker has refused, and that their producers will send again.
 #[derive(Debug)]
-pub struct RefusedOpenings {
+pub struct ProducerOrder {
     refusals: Lock<Refusals<Instant>>,
     /// The nanosecond at which the latest refusal expires. From then on, no request takes the lock.
     expiry: AtomicU64,
@@ -93,22 +96,23 @@ impl OpeningBatch {
     }
 }
 
-impl RefusedOpenings {
-    pub(crate) fn new(usage: &Arc<Usage>) -> RefusedOpenings {
-        RefusedOpenings {
+impl ProducerOrder {
+    pub(crate) fn new(usage: &Arc<Usage>) -> ProducerOrder {
+        ProducerOrder {
             refusals: Lock::new(ranks::TABLE, Refusals::new(usage)),
             expiry: AtomicU64::new(0),
             doubted: Lock::new(ranks::TABLE, Refusals::new(usage)),
         }
     }
 
-    /// Notes the error of an opening batch, or that it had none.
-    pub fn on_outcome(&self, batch: OpeningBatch, error: Option<ErrorCode>, now: Instant) {
-        match error {
-            None => self.remove(batch, now),
-            // A producer splits a batch that is too large, and sends the parts.
-            Some(code) if code.is_retriable() || code == ErrorCode::MessageTooLarge => self.insert(batch, now),
-            Some(_) => {}
+    /// Notes the refusal of an opening batch, or that it had none.
+    pub fn on_outcome(&self, batch: OpeningBatch, refusal: Option<&NotWritten>, now: Instant) {
+        let Some(&NotWritten { reason, code, .. }) = refusal else { return self.remove(batch, now) };
+        // A producer splits a batch that is too large, and sends the parts.
+        let is_retried = code.is_retriable() || code == ErrorCode::MessageTooLarge;
+        // A flood of producers without memory would displace all others.
+        if is_retried && reason != Reason::ProducerMemory {
+            self.insert(batch, now);
         }
     }
 
@@ -135,31 +139,33 @@ impl RefusedOpenings {
         header.base_sequence != Sequence(0) && self.has_recent_refusal(now) && self.refusals.with(is_refused)
     }
 
-    /// Returns whether a new leader must refuse the batch of a producer that its log does not know, and notes that. This
-    /// is the case unless the batch is the producer's first, or follows a refusal of the same or a later batch.
-    /// A leader is new for [`REMEMBERED`] after `elected_at`. A refusal that cannot be noted is not made.
-    pub(crate) fn demands_retry(
+    /// Refuses a batch that may have overtaken another one, unless it is its producer's first, or follows the refusal of
+    /// the same or a later batch. The doubt lasts for [`REMEMBERED`] from `since`. A refusal that cannot be noted is not made.
+    pub(crate) fn demand_retry(
         &self,
         header: &BatchHeader,
         partition: &TopicPartition,
-        elected_at: Instant,
+        since: Instant,
         now: Instant,
-    ) -> bool {
-        let new_until = elected_at + REMEMBERED;
+    ) -> Result<(), NotWritten> {
+        let doubt_ends = since + REMEMBERED;
         let (sequence, checksum) = (header.base_sequence, crc32c(partition.topic.as_str().as_bytes()));
         let opening = OpeningBatch(header.producer_id, header.producer_epoch, partition.partition, checksum);
-        0 < sequence.0
-            && now < new_until + IN_FLIGHT
-            && self.doubted.with(|doubted| {
-                let is_new = match doubted.entries.get(&opening) {
-                    Some((highest, _)) => highest.0 < sequence.0,
-                    None => now < new_until && doubted.has_room(now),
-                };
-                if is_new {
-                    doubted.insert(opening, (sequence, now));
-                }
-                is_new
-            })
+        if sequence.0 <= 0 || doubt_ends + IN_FLIGHT <= now {
+            return Ok(());
+        }
+        self.doubted.with(|doubted| {
+            let is_new = match doubted.entries.get(&opening) {
+                Some((highest, _)) => highest.0 < sequence.0,
+                None => now < doubt_ends && doubted.has_room(now),
+            };
+            if !is_new {
+                return Ok(());
+            }
+            doubted.insert(opening, (sequence, now));
+            Err(Reason::MayOvertake
+                .with(format_args!("producer {} before sequence {}", header.producer_id.0, sequence.0)))
+        })
     }
 
     /// Frees the memory of the refusals that no longer count.
@@ -171,6 +177,11 @@ impl RefusedOpenings {
     fn has_recent_refusal(&self, now: Instant) -> bool {
         now.nanos < self.expiry.load(Ordering::Acquire)
     }
+}
+
+/// Returns whether a reason can refuse more producers, and for longer, than [`ProducerOrder`] remembers.
+pub(super) fn may_be_forgotten(reason: Reason) -> bool {
+    matches!(reason, Reason::Held | Reason::ProducerMemory)
 }
 
 #[cfg(test)]
@@ -198,7 +209,7 @@ mod tests {
             BatchBuilder::new(BatchOptions { producer_id, producer_epoch, base_sequence, ..BatchOptions::default() });
         builder.push(Timestamp(0), None, None, &[]);
         let first = BatchHeader::parse(&builder.finish().unwrap()).unwrap();
-        let (refused, index, now) = (RefusedOpenings::new(&Arc::default()), PartitionIndex(0), Instant::default());
+        let (refused, index, now) = (ProducerOrder::new(&Arc::default()), PartitionIndex(0), Instant::default());
         let openings = ["a", "b"].map(|topic| OpeningBatch::of(&first, topic, Uuid::ZERO, index).unwrap());
         for opening in openings {
             refused.insert(opening, now);
