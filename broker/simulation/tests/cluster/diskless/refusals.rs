@@ -121,6 +121,8 @@ fn provoke(way: &mut Way, reason: Reason) -> Option<Outcome> {
         {
             return None;
         }
+        // A topic that imports has no stand-ins.
+        Reason::Held | Reason::Importing if way.place == STAND_IN => return None,
         Reason::TopicDenied => {
             way.client.principal = Principal::new("User", "stranger");
             way.send(&plain)
@@ -154,15 +156,18 @@ fn provoke(way: &mut Way, reason: Reason) -> Option<Outcome> {
             way.send(&large)
         }
         Reason::OutOfSpace => {
+            way.zones.cluster.end(3, Death::Kill);
             way.zones.cluster.set_used_percents(3, [95, 95]);
+            way.zones.settle();
             way.zones.cluster.pass(3000).unwrap();
             way.send(&plain)
         }
         Reason::TimedOut => way.hang_leader().send(&plain),
         Reason::BacklogFull => {
+            let request = produce(1, &[(way.topic, 0, &large)]);
             let cluster = &mut way.hang_leader().zones.cluster;
-            let request = produce(1, &[("ordinary", 0, &large)]);
-            let _waiting = [(); 10].map(|()| cluster.send(LEADER, &request, 12));
+            let mut waiting = [(); 10].map(|()| cluster.connect(&Client::named("far"), LEADER));
+            waiting.iter_mut().for_each(|connection| connection.send(cluster, (), &request, 12));
             cluster.pass(1500).unwrap();
             way.send(&large)
         }
@@ -189,7 +194,9 @@ fn provoke(way: &mut Way, reason: Reason) -> Option<Outcome> {
         }
         Reason::RequestExpanded => {
             let mut builder = BatchBuilder::new(zstd());
-            (0..32).for_each(|_| builder.push(Timestamp(0), None, Some(&vec![0; 1 << 20]), &[]));
+            for _ in 0..32 {
+                builder.push(Timestamp(0), None, Some(&vec![0; 1 << 20]), &[]);
+            }
             way.send_all(&[(way.topic, 0, &builder.finish().unwrap()[..]); 10])
         }
         Reason::InvalidSchema => way.set("confluent.value.schema.validation", "true").send(&plain),
