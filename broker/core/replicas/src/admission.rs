@@ -19,6 +19,7 @@ use ottla_waiting::backlog::Waiting;
 use ottla_waiting::{LogLimit, Shelves, Usage, Work};
 
 pub use self::expansion::Expansion;
+pub(crate) use self::order::Doubt;
 pub use self::order::{OpeningBatch, ProducerOrder};
 pub(crate) use self::parked::park;
 pub use self::reason::{NotWritten, REASONS, Reason};
@@ -113,7 +114,7 @@ pub(crate) struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    /// Appends the batch if nothing stands in its way.
+    /// Appends the batch, or returns why it must wait or is refused.
     pub(crate) fn admit(&self) -> Result<Appended, Obstacle> {
         let Attempt { replicas, partition, batch, options, met, .. } = *self;
         let appended = if partition.name.topic.as_str() == ottla_audit::TOPIC {
@@ -150,12 +151,9 @@ impl Attempt<'_> {
     }
 
     /// Counts and logs a refusal of the batch, and returns it.
-    pub(crate) fn refuse(&self, refusal: NotWritten) -> NotWritten {
+    fn refuse(&self, refusal: NotWritten) -> NotWritten {
         let Attempt { replicas, partition, batch, now, .. } = *self;
         partition.counts.produce_failed(batch.len() as u64, refusal.code);
-        if order::may_be_forgotten(refusal.reason) {
-            partition.has_forgotten_refusal.store(true, Ordering::Release);
-        }
         // The administrator who must find a faulty client reads the broker's log, not the client's. Refusals without a
         // message, such as those after a change of the leader, are routine, and so are those of a migration.
         if let Some(message) = &refusal.message

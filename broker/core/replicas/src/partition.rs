@@ -98,8 +98,6 @@ pub struct Partition {
     /// Wakes followers' fetches when the log grows.
     appended: Watched<()>,
     queued_reads: Lock<QueuedReads>,
-    /// A batch was refused for a reason after which [`ProducerOrder`](crate::admission::ProducerOrder) may not know it.
-    pub(crate) has_forgotten_refusal: AtomicBool,
     /// A sync is running or queued on a disk thread.
     is_syncing: AtomicBool,
     /// An append of fetched records is running or queued on a disk thread.
@@ -336,7 +334,6 @@ impl Partition {
             followers: Lock::new(ranks::FOLLOWERS, followers),
             appended: Watched::new(ranks::APPENDED, (), Offset::ZERO),
             queued_reads: Lock::new(ranks::PUBLISHED_STATE, QueuedReads::new()),
-            has_forgotten_refusal: AtomicBool::new(false),
             is_syncing: AtomicBool::new(false),
             is_taking: AtomicBool::new(false),
             is_refresh_queued: AtomicBool::new(false),
@@ -422,8 +419,10 @@ impl Partition {
     /// Applies the topic's configuration.
     pub(crate) fn set_settings(self: &Arc<Self>, disks: &Disks, settings: TopicSettings) {
         let this = Arc::clone(self);
-        let is_released = self.settings.load().is_held && !settings.is_held;
-        self.replace_settings(settings);
+        let before = self.settings.load_full();
+        let is_released = before.is_held && !settings.is_held;
+        let released_at = if is_released { Some(disks.runtime().now().instant) } else { before.released_at };
+        self.replace_settings(TopicSettings { released_at, ..settings });
         if is_released {
             drop(self.status.update_and_wake(|_| ()).1);
         }

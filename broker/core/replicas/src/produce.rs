@@ -115,7 +115,7 @@ impl Replicas {
                     let queued = Queued { replicas: Arc::clone(self), partition, batch, options: options.clone() };
                     self.append_later(queued, need, deadlines)
                 }
-                None => Produced::now(Err(attempt.refuse(Reason::BacklogFull.into()))),
+                None => self.refuse(Reason::BacklogFull),
             },
         }
     }
@@ -212,7 +212,7 @@ impl Replicas {
     }
 }
 
-/// What a batch waits for before its acknowledgement, and how long.
+/// The deadlines of a batch.
 #[derive(Clone, Copy, Debug)]
 struct Deadlines {
     acks: Acks,

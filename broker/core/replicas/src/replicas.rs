@@ -85,7 +85,7 @@ pub struct Replicas {
     pub counts: BrokerCounts,
     /// The time that syncs of logs take.
     pub flushes: Arc<Timer>,
-    /// The state of the way into the partitions.
+    /// The state that all partitions share to admit batches.
     pub admission: Admission,
     /// The number of waiting produce requests. They are futures, which cannot be enumerated.
     pub(crate) waiting_produces: Arc<AtomicUsize>,

@@ -10,7 +10,7 @@ use ottla_config::{BrokerConfig, CompressionType, Properties, TimestampType, Top
 use ottla_metadata::Image;
 use ottla_metadata::image::Resource;
 use ottla_records::{Codec, Compression, ProduceRules};
-use ottla_vocabulary::{Duration, NodeId, PartitionIndex, TopicName};
+use ottla_vocabulary::{Duration, Instant, NodeId, PartitionIndex, TopicName};
 
 /// The settings of one topic's partitions. They change as a whole.
 #[derive(Clone, Debug)]
@@ -23,6 +23,8 @@ pub(crate) struct TopicSettings {
     pub(crate) imports: bool,
     /// `ottla.hold`, if the topic imports: ordinary producers wait instead.
     pub(crate) is_held: bool,
+    /// When a partition's last hold ended. The partition sets this when it takes the settings.
+    pub(crate) released_at: Option<Instant>,
     /// `diskless.enable`, if this broker has a store.
     pub(crate) is_diskless: bool,
     pub(crate) log: Arc<LogSettings>,
@@ -147,6 +149,7 @@ fn of_config(config: &BrokerConfig, topic: &TopicConfig, name: &TopicName) -> To
         schemas: None,
         imports: topic.imports && !name.is_internal(),
         is_held: topic.is_held && topic.imports && !name.is_internal(),
+        released_at: None,
         is_diskless: topic.is_diskless && config.tiered.is_some() && !topic.imports && !name.is_internal(),
         log: Arc::new(log),
         keeps_producers: config.values.is_set("producer.id.expiration.ms"),

@@ -229,13 +229,13 @@ impl Stream {
     }
 
     fn number_ready(&mut self) {
-        let mut queued = BTreeSet::new();
+        let mut blocked = BTreeSet::new();
         for (arrival, connection) in std::mem::take(&mut self.waiting) {
             let entry = &self.entries[&arrival];
-            if entry.is_ready && (queued.is_empty() || (entry.produce.is_urgent && !queued.contains(&connection))) {
+            if entry.is_ready && (blocked.is_empty() || (entry.produce.is_urgent && !blocked.contains(&connection))) {
                 self.number(arrival);
             } else {
-                queued.insert(connection);
+                blocked.insert(connection);
                 self.waiting.push((arrival, connection));
             }
         }

@@ -42,8 +42,26 @@ pub struct ProducerOrder {
     refusals: Lock<Refusals<Instant>>,
     /// The nanosecond at which the latest refusal expires. From then on, no request takes the lock.
     expiry: AtomicU64,
-    /// The highest sequence that was refused only to have its producer retry, and when.
-    doubted: Lock<Refusals<(Sequence, Instant)>>,
+    /// The doubts about producers, each with the time of its last refusal.
+    doubted: Lock<Refusals<(Doubt, Instant)>>,
+}
+
+/// The highest sequence that was refused only to have its producer retry.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Doubt(Sequence);
+
+impl Doubt {
+    pub(crate) const NONE: Doubt = Doubt(Sequence(0));
+
+    /// Refuses a batch, unless it is its producer's first, or follows the refusal of the same or a later batch.
+    pub(crate) fn demand_retry(&mut self, header: &BatchHeader) -> Result<(), NotWritten> {
+        let (producer, sequence) = (header.producer_id, header.base_sequence);
+        if sequence.0 <= self.0.0 {
+            return Ok(());
+        }
+        self.0 = sequence;
+        Err(Reason::MayOvertake.with(format_args!("producer {} before sequence {}", producer.0, sequence.0)))
+    }
 }
 
 #[derive(Debug)]
@@ -79,7 +97,7 @@ impl<T> Refusals<T> {
     }
 }
 
-impl Refusals<(Sequence, Instant)> {
+impl Refusals<(Doubt, Instant)> {
     /// Returns whether another entry evicts no recent one, whose retry would then be refused again.
     fn has_room(&self, now: Instant) -> bool {
         let oldest = self.order.front().and_then(|oldest| self.entries.get(oldest));
@@ -105,12 +123,12 @@ impl ProducerOrder {
         }
     }
 
-    /// Notes the refusal of an opening batch, or that it had none.
+    /// Records whether an opening batch was refused.
     pub fn on_outcome(&self, batch: OpeningBatch, refusal: Option<&NotWritten>, now: Instant) {
         let Some(&NotWritten { reason, code, .. }) = refusal else { return self.remove(batch, now) };
         // A producer splits a batch that is too large, and sends the parts.
         let is_retried = code.is_retriable() || code == ErrorCode::MessageTooLarge;
-        // A flood of producers without memory would displace all others.
+        // A flood of producers without memory would displace all others, so their partition keeps them in order.
         if is_retried && reason != Reason::ProducerMemory {
             self.insert(batch, now);
         }
@@ -139,8 +157,7 @@ impl ProducerOrder {
         header.base_sequence != Sequence(0) && self.has_recent_refusal(now) && self.refusals.with(is_refused)
     }
 
-    /// Refuses a batch that may have overtaken another one, unless it is its producer's first, or follows the refusal of
-    /// the same or a later batch. The doubt lasts for [`REMEMBERED`] from `since`. A refusal that cannot be noted is not made.
+    /// Doubts a producer for [`REMEMBERED`] from `since`. Accepts its batch if the table is full.
     pub(crate) fn demand_retry(
         &self,
         header: &BatchHeader,
@@ -149,22 +166,18 @@ impl ProducerOrder {
         now: Instant,
     ) -> Result<(), NotWritten> {
         let doubt_ends = since + REMEMBERED;
-        let (sequence, checksum) = (header.base_sequence, crc32c(partition.topic.as_str().as_bytes()));
+        let checksum = crc32c(partition.topic.as_str().as_bytes());
         let opening = OpeningBatch(header.producer_id, header.producer_epoch, partition.partition, checksum);
-        if sequence.0 <= 0 || doubt_ends + IN_FLIGHT <= now {
+        if header.base_sequence.0 <= 0 || doubt_ends + IN_FLIGHT <= now {
             return Ok(());
         }
         self.doubted.with(|doubted| {
-            let is_new = match doubted.entries.get(&opening) {
-                Some((highest, _)) => highest.0 < sequence.0,
-                None => now < doubt_ends && doubted.has_room(now),
+            let mut doubt = match doubted.entries.get(&opening) {
+                Some((doubt, _)) => *doubt,
+                None if now < doubt_ends && doubted.has_room(now) => Doubt::NONE,
+                None => return Ok(()),
             };
-            if !is_new {
-                return Ok(());
-            }
-            doubted.insert(opening, (sequence, now));
-            Err(Reason::MayOvertake
-                .with(format_args!("producer {} before sequence {}", header.producer_id.0, sequence.0)))
+            doubt.demand_retry(header).inspect_err(|_| doubted.insert(opening, (doubt, now)))
         })
     }
 
@@ -179,11 +192,6 @@ impl ProducerOrder {
     }
 }
 
-/// Returns whether a reason can refuse more producers, and for longer, than [`ProducerOrder`] remembers.
-pub(super) fn may_be_forgotten(reason: Reason) -> bool {
-    matches!(reason, Reason::Held | Reason::ProducerMemory)
-}
-
 #[cfg(test)]
 mod tests {
     use ottla_records::{BatchBuilder, BatchOptions};
@@ -193,10 +201,10 @@ mod tests {
 
     #[test]
     fn a_full_table_has_room_only_when_its_oldest_entry_has_expired() {
-        let (mut doubted, now) = (Refusals::<(Sequence, Instant)>::new(&Arc::default()), Instant::default());
+        let (mut doubted, now) = (Refusals::<(Doubt, Instant)>::new(&Arc::default()), Instant::default());
         for id in (0..).take(REFUSALS_MAX) {
             assert!(doubted.has_room(now));
-            doubted.insert(OpeningBatch(ProducerId(id), ProducerEpoch(0), PartitionIndex(0), 0), (Sequence(1), now));
+            doubted.insert(OpeningBatch(ProducerId(id), ProducerEpoch(0), PartitionIndex(0), 0), (Doubt::NONE, now));
         }
         assert!(!doubted.has_room(now));
         assert!(doubted.has_room(now + REMEMBERED));

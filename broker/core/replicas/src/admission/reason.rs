@@ -89,7 +89,7 @@ reasons! {
     NotInTransaction = "not_in_transaction", InvalidTxnState, "{}";
     /// The transaction's coordinator must be asked again.
     Unverified = "unverified", NotEnoughReplicas, "{}";
-    /// Any other error, such as one of the transaction's coordinator. It keeps its own code.
+    /// Any other error, such as one of the transaction's coordinator, whose code replaces this one.
     Other = "other", UnknownServerError, "{}";
 }
 
@@ -110,7 +110,7 @@ impl Reason {
 /// The error for a batch that was refused, or whose acknowledgement has failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotWritten {
-    /// The cause, which does not travel between brokers.
+    /// The cause. A stand-in derives it from the error code of its leader.
     pub reason: Reason,
     /// Kafka's error code.
     pub code: ErrorCode,

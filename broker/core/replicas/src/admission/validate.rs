@@ -22,7 +22,7 @@ const RETAINED_BYTES_MAX: usize = 1 << 20;
 /// The memory for one key during compaction, which maps all keys of a batch at once. Any topic may be compacted later.
 const KEY_BYTES: u64 = 20;
 
-/// A batch that has passed.
+/// A batch that has passed validation.
 pub(super) struct Validated<'a> {
     pub(super) batch: ValidBatch<'a>,
     pub(super) origin: Origin,

@@ -10,7 +10,7 @@ use ottla_vocabulary::{Duration, Instant, Now, Principal, ProducerId};
 use ottla_waiting::Charge;
 
 use super::{LogState, Partition};
-use crate::admission::Reason;
+use crate::admission::{Doubt, Reason};
 use crate::producer_budget::{Grant, PRODUCER_BYTES, ProducerBudget};
 
 /// No producer is forgotten sooner. It is far more than the default delivery timeouts of Java and librdkafka.
@@ -24,8 +24,10 @@ const RETRY_TIME: Duration = Duration::from_secs(180);
 pub(super) struct ProducerMemory {
     pub(super) budget: Arc<ProducerBudget>,
     charge: Charge,
-    /// The producers that have come to this leader. Empty without a memory limit.
-    grants: BTreeMap<ProducerId, Grant>,
+    /// The producers that have come to this leader. Empty without a memory limit. Each pays for its own doubt, so that no
+    /// flood can displace it, and a new grant begins with a new doubt.
+    grants: BTreeMap<ProducerId, (Grant, Doubt)>,
+    has_refused: bool,
     /// When the partition was last seen to be unavailable for retries.
     unavailable_at: Instant,
 }
@@ -36,8 +38,14 @@ impl ProducerMemory {
             budget: Arc::clone(budget),
             charge: budget.usage.charge(0),
             grants: BTreeMap::new(),
+            has_refused: false,
             unavailable_at: Instant::default(),
         }
+    }
+
+    /// Returns the doubt about a producer, if this partition has refused any for lack of memory. It cannot remember which.
+    pub(super) fn doubt(&mut self, producer: ProducerId) -> Option<&mut Doubt> {
+        if self.has_refused { Some(&mut self.grants.get_mut(&producer)?.1) } else { None }
     }
 }
 
@@ -51,7 +59,7 @@ impl LogState {
     /// Releases the grants of the producers that the log does not know, and all grants of a former leader.
     pub(super) fn release_grants(&mut self, is_leader: bool) {
         let is_ample = self.producers.budget.is_ample();
-        self.producers.grants.retain(|producer, grant| {
+        self.producers.grants.retain(|producer, (grant, _)| {
             grant.of_reserve.take_if(|_| is_ample);
             is_leader && self.log.producers().get(*producer).is_some()
         });
@@ -71,8 +79,11 @@ impl LogState {
             return Ok(());
         }
         let is_new = self.log.producers().get(producer).is_none();
-        let grant = memory.budget.grant(principal, replicas, is_new, now).ok_or(Reason::ProducerMemory)?;
-        memory.grants.insert(producer, grant);
+        let Some(grant) = memory.budget.grant(principal, replicas, is_new, now) else {
+            memory.has_refused = true;
+            return Err(Reason::ProducerMemory);
+        };
+        memory.grants.insert(producer, (grant, Doubt::NONE));
         self.count_producers();
         Ok(())
     }

@@ -1,7 +1,6 @@
 //! Changing a partition's log for clients: appending batches, and deleting records from its start.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use ottla_commit_log::{AppendError, DeleteRecordsError, FileError, Log, NewBatch, Origin, ProducerRefusal};
 use ottla_records::{BatchHeader, HEADER_BYTES, TimestampType};
@@ -144,7 +143,7 @@ impl Partition {
                         self.check_origin(origin, &self.settings.load())?;
                         state.grant_memory(&batch.header, options.principal.as_ref(), role.replicas, now.instant)?;
                     }
-                    self.check_order(&state.log, &batch.header, (options, order, origin), role, now.instant)?;
+                    self.check_order(state, &batch.header, options, order, role, now.instant)?;
                     origin
                 }
                 Source::Broker { .. } => Origin::Coordinator,
@@ -212,16 +211,17 @@ impl Partition {
     }
 
     /// Returns whether a producer's earlier batch may have gone to a stand-in. A client changes its stand-in at any time.
-    fn may_have_other_way(&self, options: &ProduceOptions) -> bool {
+    fn may_have_used_stand_in(&self, options: &ProduceOptions) -> bool {
         options.is_routed || self.may_have_stand_ins()
     }
 
     /// Fails if the batch of an unknown producer overtakes a refused one, or [may do so](ProducerOrder).
     fn check_order(
         &self,
-        log: &Log,
+        LogState { log, producers, .. }: &mut LogState,
         header: &BatchHeader,
-        (options, order, origin): (&ProduceOptions, &ProducerOrder, Origin),
+        options: &ProduceOptions,
+        order: &ProducerOrder,
         role: Role,
         now: Instant,
     ) -> Result<(), NotWritten> {
@@ -229,21 +229,28 @@ impl Partition {
         if !header.has_producer_id() || log.producers().get(producer).is_some() {
             return Ok(());
         }
+        if let Some(doubt) = producers.doubt(producer) {
+            doubt.demand_retry(header)?;
+        }
         let is_refused_elsewhere = self.relayed(options).is_some_and(|relayed| relayed.follows_refusal);
         if is_refused_elsewhere || order.would_overtake(header, self.index(), now) {
             let gap = ProducerRefusal::OutOfOrderSequence { producer, first_sequence, last_sequence: Sequence::NONE };
             return Err(self.not_appended(&AppendError::Producer(gap), log.partition_start(), now));
         }
-        let may_be_forgotten = origin == Origin::Client && self.has_forgotten_refusal.load(Ordering::Acquire);
         if options.acks == Acks::None {
-            Ok(()) // nothing is retried
-        } else if may_be_forgotten || self.may_have_other_way(options) {
-            order.demand_retry(header, &self.name, now, now)
-        } else if LeaderEpoch(0) < role.led_since {
-            order.demand_retry(header, &self.name, role.elected_at, now)
-        } else {
-            Ok(())
+            return Ok(()); // nothing is retried
         }
+        if self.may_have_used_stand_in(options) {
+            return order.demand_retry(header, &self.name, now, now);
+        }
+        // A hold may have refused more first batches than are remembered, so its end counts as an election.
+        let since = match self.settings.load().released_at {
+            Some(released_at) if role.led_since == LeaderEpoch(0) => released_at,
+            Some(released_at) => released_at.max(role.elected_at),
+            None if role.led_since == LeaderEpoch(0) => return Ok(()),
+            None => role.elected_at,
+        };
+        order.demand_retry(header, &self.name, since, now)
     }
 
     /// Turns the first refusal of a sequence into a retry, if a stand-in may still have the batch before it. Java's client
@@ -251,7 +258,7 @@ impl Partition {
     fn doubt_gap(&self, refusal: NotWritten, header: &BatchHeader, source: Source<'_>, now: Now) -> NotWritten {
         if refusal.reason == Reason::OutOfOrder
             && let Source::Producer { options, order, .. } = source
-            && self.may_have_other_way(options)
+            && self.may_have_used_stand_in(options)
             && let Err(retry) = order.demand_retry(header, &self.name, now.instant, now.instant)
         {
             return retry;

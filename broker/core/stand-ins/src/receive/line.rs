@@ -113,7 +113,7 @@ impl StandIns {
     }
 }
 
-/// Lets other tasks run, because a line may have seconds of decompression.
+/// Lets other tasks run, because a line may need seconds to decompress.
 fn yield_now() -> impl Future<Output = ()> {
     let mut has_yielded = false;
     poll_fn(move |task| {
