@@ -98,6 +98,9 @@ fn of_code(request: &str, code: ErrorCode) -> Option<&'static str> {
             "use --group-protocol classic, or turn the protocol on: `ottla features upgrade --feature group.version=1`"
         }
         Code::InvalidUpdateVersion => "`ottla features` shows the levels that are in use and supported",
+        Code::ClusterAuthorizationFailed if request == "InitProducerId" => {
+            "the user may write to no topic at all; grant it Write on this topic, because it needs no right on the cluster"
+        }
         Code::TopicAuthorizationFailed
         | Code::GroupAuthorizationFailed
         | Code::ClusterAuthorizationFailed

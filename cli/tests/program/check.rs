@@ -70,6 +70,16 @@ fn errors_fail_and_warnings_fail_only_on_request() {
 }
 
 #[test]
+fn a_topic_that_needs_an_object_store_fails_beside_a_kafka_without_one() {
+    for key in ["remote.storage.enable", "diskless.enable"] {
+        let shell = with_topic(&format!("config: {{{key}: true}}"));
+        shell.run("ottla check topics");
+        let printed = shell.run("! ottla check kafka.yaml topics");
+        assert!(printed.contains(key) && printed.contains("spec.kafka.tieredStorage"), "{printed}");
+    }
+}
+
+#[test]
 fn a_value_cannot_command_the_terminal() {
     let shell = with_topic(r#"config: {cleanup.policy: "\e[2J\u009b\nfine"}"#);
     let printed = shell.run("! ottla check topics");

@@ -122,6 +122,15 @@ impl Checker<'_> {
                 let field = Path::root().field("spec").field("config").field(key);
                 self.add(&resource, Level::Error, ("", &format!("{field} is not a setting of topics")), &[]);
             }
+            if place.is_some_and(|place| self.kafkas[place].spec.json()["kafka"]["tieredStorage"].is_null()) {
+                let is_on = |key: &&str| config.get(*key).is_some_and(|value| value.eq_ignore_ascii_case("true"));
+                for key in ["remote.storage.enable", "diskless.enable"].into_iter().filter(is_on) {
+                    let field = Path::root().field("spec").field("config").field(key);
+                    let message =
+                        format!("{field} must be false, because the Kafka has no spec.kafka.tieredStorage (got true)");
+                    self.add(&resource, Level::Error, ("", &message), &[]);
+                }
+            }
             let replicas = topic.spec.replicas.unwrap_or(1);
             let brokers = place.and_then(|place| brokers(&self.checked.plans[place].plan));
             if let Some(brokers) = brokers.filter(|brokers| *brokers < replicas) {
