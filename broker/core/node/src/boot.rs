@@ -14,7 +14,7 @@ use ottla_peers::network::Network;
 use ottla_peers::{CLIENT_ID_PREFIX, ClusterView, Identity, Peers};
 use ottla_replicas::directory::FoundDirectory;
 use ottla_replicas::fetch_sessions::FetchSessions;
-use ottla_replicas::{Replicas, Volumes};
+use ottla_replicas::{Env, Replicas, Volumes};
 use ottla_store::ObjectStore;
 use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset, Uuid};
 use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, Runtime, Work, before, ranks};
@@ -197,7 +197,7 @@ impl Node {
         self.replicas.opened().await;
         // This must happen before new topics can reuse the names of folders on disk.
         self.replicas.set_strays_aside();
-        self.replicas.resume_relocations();
+        self.replicas.relocations.resume();
         if config.roles.controller {
             let registering = Arc::clone(&self.controller).register();
             match self.controller.active() {
@@ -210,7 +210,8 @@ impl Node {
         self.runtime().spawn(Box::pin(Arc::clone(broker).live()));
         self.runtime().spawn(Box::pin(Arc::clone(&self.replicas).keep_in_sync(Arc::clone(&self.controller))));
         self.runtime().spawn(Box::pin(Arc::clone(&self.replicas).measure()));
-        self.runtime().spawn(Box::pin(Arc::clone(&self.replicas).keep_assigned(Arc::clone(&self.controller))));
+        self.runtime()
+            .spawn(Box::pin(Arc::clone(&self.replicas.assignments).keep_reporting(Arc::clone(&self.controller))));
         let has_entered = |life: &mut Life, _| (Stage::Running <= life.stage).then_some(life.stage == Stage::Running);
         let enters = broker.life.until(Offset::ZERO, has_entered);
         match before(broker.disks.sleep(timeout), enters).await {
@@ -315,16 +316,16 @@ fn assemble(
     let audit_marker = has_trail.then(|| Marker::open(&files, &metadata_path, &view.audit, disks.runtime().now()));
     let first_session = (entropy.draw() >> 33) as i32;
     let slots = config.network.fetch_session_slots as usize;
-    let replicas = Replicas::new(
+    let env = Env {
         files,
         volumes,
-        disks.clone(),
-        Arc::clone(&view),
-        Arc::clone(&peers),
-        Arc::clone(&entropy),
-        directories,
-    );
-    let replicas = Arc::new(replicas.with_store(store));
+        disks: disks.clone(),
+        view: Arc::clone(&view),
+        peers: Arc::clone(&peers),
+        entropy: Arc::clone(&entropy),
+        wall_clock: Arc::default(),
+    };
+    let replicas = Arc::new(Replicas::new(env, store, directories));
     let coordinators = Coordinators::new(
         Arc::clone(&view),
         Arc::clone(&replicas),

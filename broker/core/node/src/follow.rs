@@ -96,7 +96,7 @@ impl Broker {
         if !self.view.is_registered(before) && self.view.is_registered(&image) {
             self.coordinators.coordinate_all(&image);
         }
-        self.replicas.check_all_assigned(before, &image);
+        self.replicas.assignments.check_all(before, &image);
         for resource in delta.configs.iter().filter(|resource| resource.kind == ResourceType::TOPIC) {
             if let Some(topic) = image.topics.by_text(&resource.name) {
                 self.replicas.reconfigure_topic(&config, &image, topic);

@@ -23,7 +23,7 @@ impl Broker {
     pub(crate) async fn report_failure(self: Arc<Self>, place: usize) {
         let directory = &self.replicas.directories()[place];
         directory.fails().await;
-        self.replicas.forget_incarnations();
+        self.replicas.folders.forget_incarnations();
         if let Some(why) = self.fatal_failure() {
             return self.end(why);
         }

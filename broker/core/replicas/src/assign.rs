@@ -15,8 +15,9 @@ use ottla_waiting::{Watched, ranks};
 use ottla_wire::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
 use ottla_wire::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, ErrorCode};
 
+use crate::env::Env;
 use crate::partition::Partition;
-use crate::replicas::Replicas;
+use crate::table::Table;
 
 /// The maximum number of replicas in one request, as in Kafka. It bounds the controller's response and records.
 const REQUEST_MAX: usize = 2250;
@@ -26,24 +27,27 @@ const BACKOFF: Duration = Duration::from_millis(500);
 
 type Places = BTreeMap<(TopicId, PartitionIndex), Uuid>;
 
-/// The replicas whose directory differs from the one in the metadata, with their actual directory.
-#[derive(Debug)]
-pub(crate) struct Assignments(Watched<Places>);
+/// Reports the directories of replicas.
+pub struct Assignments {
+    env: Arc<Env>,
+    table: Arc<Table>,
+    /// The replicas whose directory differs from the one in the metadata, with their actual directory.
+    places: Watched<Places>,
+}
 
 impl Assignments {
-    pub(crate) const fn new() -> Assignments {
-        Assignments(Watched::new(ranks::PUBLISHED_STATE, Places::new(), Offset::ZERO))
+    pub(crate) fn new(env: &Arc<Env>, table: &Arc<Table>) -> Arc<Assignments> {
+        let places = Watched::new(ranks::PUBLISHED_STATE, Places::new(), Offset::ZERO);
+        Arc::new(Assignments { env: Arc::clone(env), table: Arc::clone(table), places })
     }
 
     fn change(&self, act: impl FnOnce(&mut Places)) {
-        drop(self.0.update_and_wake(act).1);
+        drop(self.places.update_and_wake(act).1);
     }
-}
 
-impl Replicas {
     /// Queues a report if a replica's directory differs from the one in the image.
-    pub(crate) fn check_assigned(&self, image: &Image, topic: TopicId, replica: &Partition, described: &Described) {
-        let own = self.view.identity.node_id;
+    pub(crate) fn check(&self, image: &Image, topic: TopicId, replica: &Partition, described: &Described) {
+        let own = self.env.node_id();
         let known = described.directory_of(own);
         let actual = match replica.directory().id {
             Some(id) => id,
@@ -55,42 +59,42 @@ impl Replicas {
             },
         };
         if known != Some(actual) && image.features.metadata_version().has_directories() {
-            self.assignments.change(|places| {
+            self.change(|places| {
                 places.insert((topic, replica.index()), actual);
             });
         }
     }
 
     /// Checks all replicas when `metadata.version` first supports directories.
-    pub fn check_all_assigned(&self, before: &Image, image: &Image) {
+    pub fn check_all(&self, before: &Image, image: &Image) {
         let has_directories = |image: &Image| image.features.metadata_version().has_directories();
         if has_directories(before) || !has_directories(image) {
             return;
         }
-        for (topic, replica) in self.by_topic() {
+        for (topic, replica) in self.table.by_topic() {
             if let Some(described) = image.topics.partition(topic, replica.index()) {
-                self.check_assigned(image, topic, &replica, described);
+                self.check(image, topic, &replica, described);
             }
         }
     }
 
     /// Sends the queued reports to the controller until the task is dropped.
-    pub async fn keep_assigned(self: Arc<Self>, controller: Arc<ControllerThread>) {
+    pub async fn keep_reporting(self: Arc<Self>, controller: Arc<ControllerThread>) {
         loop {
-            let epoch = self.view.registered().await;
-            let places = self.assignments.0.until(Offset::ZERO, |places, _| {
+            let epoch = self.env.view.registered().await;
+            let places = self.places.until(Offset::ZERO, |places, _| {
                 let next: Places = places.iter().take(REQUEST_MAX).map(|(key, id)| (*key, *id)).collect();
                 (!next.is_empty()).then_some(next)
             });
             let places = places.await;
             match self.assign(&controller, epoch, &places).await {
                 // Rejected replicas are dropped too: their topics were deleted, or they moved to other brokers.
-                Ok(()) => self.assignments.change(|waiting| {
+                Ok(()) => self.change(|waiting| {
                     waiting.retain(|key, id| places.get(key) != Some(id));
                 }),
                 Err(code) => {
                     tracing::debug!(replicas = places.len(), "cannot report replica directories: {}", code.name());
-                    self.disks.sleep(BACKOFF).await;
+                    self.env.disks.sleep(BACKOFF).await;
                 }
             }
         }
@@ -114,7 +118,7 @@ impl Replicas {
             DirectoryData { id, topics: topics.collect() }
         });
         let request = AssignReplicasToDirsRequest {
-            broker_id: self.view.identity.node_id.0,
+            broker_id: self.env.node_id().0,
             broker_epoch: epoch.0,
             directories: directories.collect(),
         };

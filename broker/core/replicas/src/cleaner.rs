@@ -13,12 +13,15 @@ use ottla_commit_log::{Checkpoint, Compaction, CompactionError, CompactionLimits
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
 use ottla_vocabulary::{Duration, Now, Timestamp};
-use ottla_waiting::Work;
+use ottla_waiting::{Lock, Work, ranks};
 
 pub use self::schedule::CleanerMetrics;
-pub(crate) use self::schedule::Schedule;
+use self::schedule::Schedule;
+use crate::directory::Directory;
+use crate::env::Env;
 use crate::partition::{Partition, Phase};
-use crate::replicas::Replicas;
+use crate::relocations::Relocations;
+use crate::table::Table;
 
 /// How long a log is skipped after a transient error, such as a full disk.
 const PARKED_BRIEFLY: Duration = Duration::from_secs(60);
@@ -27,13 +30,32 @@ const PARKED: Duration = Duration::from_secs(60 * 60);
 /// How soon a throttled pass notices a new rate or the deletion of its partition.
 const THROTTLE_SLICE: Duration = Duration::from_secs(1);
 
+/// The log cleaner of a broker.
+pub(crate) struct Cleaner {
+    env: Arc<Env>,
+    table: Arc<Table>,
+    relocations: Arc<Relocations>,
+    schedule: Lock<Schedule>,
+}
+
 /// Finding the logs that are due.
-impl Replicas {
+impl Cleaner {
+    pub(crate) fn new(env: &Arc<Env>, table: &Arc<Table>, relocations: Arc<Relocations>) -> Arc<Cleaner> {
+        let schedule = Lock::new(ranks::TABLE, Schedule::new());
+        Arc::new(Cleaner { env: Arc::clone(env), table: Arc::clone(table), relocations, schedule })
+    }
+
+    pub(crate) fn metrics(&self, directories: &[Arc<Directory>]) -> CleanerMetrics {
+        let directories = directories.iter().filter(|directory| directory.keeps_partitions);
+        let paths = directories.map(|directory| (directory.place, directory.path.display().to_string()));
+        self.schedule.with(|schedule| schedule.measure(paths, self.env.now().instant))
+    }
+
     /// Measures the backlogs of a directory's logs and starts the passes that are due. May block on the disk.
-    pub(crate) fn survey(self: &Arc<Self>, place: usize) {
-        let mut surveyed = self.writable(place);
+    pub(crate) fn survey(self: &Arc<Self>, directory: &Directory) {
+        let mut surveyed = self.table.writable(directory);
         surveyed.retain(|partition| partition.settings.load().log.compaction.is_some());
-        self.cleaner.with(|schedule| schedule.keep_only(place, &surveyed, self.disks.runtime().now().instant));
+        self.schedule.with(|schedule| schedule.keep_only(directory.place, &surveyed, self.env.now().instant));
         for partition in &surveyed {
             self.survey_one(partition);
         }
@@ -41,23 +63,23 @@ impl Replicas {
     }
 
     fn survey_one(&self, partition: &Arc<Partition>) {
-        let now = self.disks.runtime().now();
+        let now = self.env.now();
         match partition.compaction_backlog(self.trusted_wall(now), now) {
-            Ok(backlog) => self.cleaner.with(|schedule| schedule.on_surveyed(partition, backlog)),
+            Ok(backlog) => self.schedule.with(|schedule| schedule.on_surveyed(partition, backlog)),
             Err(error) => self.park(partition, &error.into()),
         }
     }
 
     /// Starts passes until `log.cleaner.threads` are running or no log is due.
     fn dispatch(self: &Arc<Self>) {
-        let (passes_max, now) = (self.view.config().log.cleaner_threads as usize, self.disks.runtime().now().instant);
-        while let Some(partition) = self.cleaner.with(|schedule| schedule.claim_next(passes_max, now)) {
-            self.disks.runtime().spawn(Box::pin(Arc::clone(self).compact(partition)));
+        let (passes_max, now) = (self.env.view.config().log.cleaner_threads as usize, self.env.now().instant);
+        while let Some(partition) = self.schedule.with(|schedule| schedule.claim_next(passes_max, now)) {
+            self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).compact(partition)));
         }
     }
 
     fn trusted_wall(&self, now: Now) -> Option<Timestamp> {
-        self.wall_clock.is_trusted(now).then_some(now.wall)
+        self.env.wall_clock.is_trusted(now).then_some(now.wall)
     }
 
     fn park(&self, partition: &Arc<Partition>, error: &CompactionError) {
@@ -69,37 +91,37 @@ impl Replicas {
             CompactionError::NoRoom { .. } => PARKED_BRIEFLY,
             CompactionError::Interrupted | CompactionError::Batch { .. } => PARKED,
         };
-        let (until, seconds) = (self.disks.runtime().now().instant + time, time.as_secs());
+        let (until, seconds) = (self.env.now().instant + time, time.as_secs());
         tracing::error!(partition = %partition.name, "compact the log: {error}; trying again in {seconds} s");
-        self.cleaner.with(|schedule| schedule.park(partition, until));
+        self.schedule.with(|schedule| schedule.park(partition, until));
     }
 }
 
 /// Running a pass.
-impl Replicas {
+impl Cleaner {
     /// Runs one pass over a claimed log, then starts the next pass.
     async fn compact(self: Arc<Self>, partition: Arc<Partition>) {
-        let began = self.disks.runtime().now().instant;
+        let began = self.env.now().instant;
         let outcome = self.run_pass(&partition).await;
-        self.disks.clone().queue(partition.disk(), Work::Upkeep, move || {
+        self.env.disks.clone().queue(partition.disk(), Work::Upkeep, move || {
             match outcome {
                 Ok(progress) => {
-                    let time = self.disks.runtime().now().instant.since(began);
+                    let time = self.env.now().instant.since(began);
                     let (read, written, millis) = (progress.read_bytes, progress.written_bytes, time.as_millis());
                     tracing::info!(partition = %partition.name, bytes_read = read, bytes = written, millis, "compacted the log");
-                    self.checkpoint(partition.directory().place, Checkpoint::Cleaned);
-                    self.cleaner.with(|schedule| schedule.on_compacted(progress, time));
+                    partition.directory().checkpoint(&self.env, &self.table, Checkpoint::Cleaned);
+                    self.schedule.with(|schedule| schedule.on_compacted(progress, time));
                     // A pass that filled its offset map has left part of the backlog.
                     self.survey_one(&partition);
                 }
                 Err(error) => {
-                    self.cleaner.with(|schedule| schedule.postpone(&partition.name));
+                    self.schedule.with(|schedule| schedule.postpone(&partition.name));
                     if error != CompactionError::Interrupted {
                         self.park(&partition, &error);
                     }
                 }
             }
-            self.cleaner.with(|schedule| schedule.release(&partition.name));
+            self.schedule.with(|schedule| schedule.release(&partition.name));
             self.dispatch();
         });
     }
@@ -107,21 +129,22 @@ impl Replicas {
     async fn run_pass(self: &Arc<Self>, partition: &Arc<Partition>) -> Result<CompactionProgress, CompactionError> {
         let this = Arc::clone(self);
         let of = Arc::clone(partition);
-        let limits = limits(&self.view.config(), self.view.usage(Part::Compaction).budget());
-        let mut pass = self.disks.later(partition.disk(), Work::Upkeep, move || this.begin_pass(&of, limits)).await?;
+        let limits = limits(&self.env.view.config(), self.env.view.usage(Part::Compaction).budget());
+        let mut pass =
+            self.env.disks.later(partition.disk(), Work::Upkeep, move || this.begin_pass(&of, limits)).await?;
         let mut charged = 0;
-        let mut memory = self.view.usage(Part::Compaction).charge(0);
+        let mut memory = self.env.view.usage(Part::Compaction).charge(0);
         loop {
-            let (of, volumes) = (Arc::clone(partition), self.volumes.clone());
-            let lag_max = self.view.config().replication.lag_max;
-            let now = self.disks.runtime().now().instant;
+            let (of, env) = (Arc::clone(partition), Arc::clone(&self.env));
+            let lag_max = self.env.view.config().replication.lag_max;
+            let now = self.env.now().instant;
             // The last step frees the map and any discarded output, so that also happens on the disk thread.
             let step = move || {
-                let free_bytes = volumes.and_then(|measure| measure(&of.directory().path)).map(|(_, free)| free);
+                let free_bytes = env.volume(&of.directory().path).map(|(_, free)| free);
                 of.compact(&mut pass, free_bytes, lag_max, now)
                     .map(|has_more| (pass.progress(), has_more.then_some(pass)))
             };
-            let (progress, unfinished) = self.disks.later(partition.disk(), Work::Compact, step).await?;
+            let (progress, unfinished) = self.env.disks.later(partition.disk(), Work::Compact, step).await?;
             let Some(unfinished) = unfinished else { return Ok(progress) };
             pass = unfinished;
             memory.resize(pass.memory_bytes());
@@ -135,17 +158,17 @@ impl Replicas {
     fn begin_pass(&self, partition: &Partition, limits: CompactionLimits) -> Result<Box<Compaction>, CompactionError> {
         // A copy in another directory would miss tombstones that expire before it gets to them. A move that begins later
         // reads on this thread too, and interrupts the pass.
-        let is_it = |key: &(_, _)| self.get(key.0, key.1).is_ok_and(|moving| moving.name == partition.name);
+        let is_it = |key: &(_, _)| self.table.get(*key).is_some_and(|moving| moving.name == partition.name);
         if self.relocations.copying().iter().any(is_it) {
             return Err(CompactionError::Interrupted);
         }
-        if !partition.may_remove(&self.view, self.disks.runtime().now().instant) {
+        if !partition.may_remove(&self.env.view, self.env.now().instant) {
             return Err(CompactionError::Interrupted);
         }
-        let (directory, wall) = (partition.directory(), self.trusted_wall(self.disks.runtime().now()));
+        let (directory, wall) = (partition.directory(), self.trusted_wall(self.env.now()));
         let end = partition.with_log(|log| log.compaction_backlog(wall)).ok_or(CompactionError::Interrupted)??.end;
         if directory.checkpointed(&partition.name).recovery_point < end {
-            self.checkpoint(directory.place, Checkpoint::All);
+            directory.checkpoint(&self.env, &self.table, Checkpoint::All);
         }
         partition.begin_compaction(limits, wall)?.map(Box::new).ok_or(CompactionError::Interrupted)
     }
@@ -153,12 +176,12 @@ impl Replicas {
     /// Waits until all passes together are within `log.cleaner.io.max.bytes.per.second`.
     async fn throttle_pass(&self, partition: &Partition, mut bytes: u64) {
         while partition.status().phase == Phase::Open {
-            let (rate, now) = (self.view.config().log.cleaner_bytes_per_second_max, self.disks.runtime().now().instant);
-            let wait = self.cleaner.with(|schedule| schedule.charge(std::mem::take(&mut bytes), rate, now));
+            let (rate, now) = (self.env.view.config().log.cleaner_bytes_per_second_max, self.env.now().instant);
+            let wait = self.schedule.with(|schedule| schedule.charge(std::mem::take(&mut bytes), rate, now));
             if wait.is_zero() {
                 return;
             }
-            self.disks.sleep(wait.min(THROTTLE_SLICE)).await;
+            self.env.disks.sleep(wait.min(THROTTLE_SLICE)).await;
         }
     }
 }

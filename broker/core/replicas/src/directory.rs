@@ -4,17 +4,22 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI8, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use ottla_commit_log::{Checkpointed, FileError, Files, LogDirectory, RecoveryPoints, Tails};
+use ottla_commit_log::{
+    Checkpoint, Checkpointed, FileOperation, Files, FolderRemoval, LogDirectory, RecoveryPoints, Tails,
+};
 use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, TopicPartition, Uuid};
-use ottla_waiting::{Disk, Disks, Lock, Team, Timer, Usage, ranks};
+use ottla_waiting::{Disk, Disks, Lock, Team, Timer, Usage, Work, ranks};
 use parking_lot::Mutex;
 
-use crate::agenda::Agenda;
+use crate::agenda::{Agenda, Chore};
 use crate::directory_health::DirectoryHealth;
+use crate::env::Env;
 use crate::group_commit::GroupCommit;
+use crate::partition::Partition;
 use crate::producer_budget::ProducerBudget;
-use crate::trash::Trash;
+use crate::table::Table;
+use crate::trash::Inventory;
 
 /// How long startup waits for a disk that makes no progress. Listing a large directory or recovering one log takes
 /// less, even on slow disks. A longer timeout would delay the partitions on all other disks.
@@ -30,6 +35,9 @@ pub struct FoundDirectory {
     /// The directory, or why it could not be opened.
     pub opened: Result<LogDirectory, String>,
 }
+
+/// All log directories of a node. The position of each is its `place`.
+pub(crate) type Directories = Arc<[Arc<Directory>]>;
 
 /// A log directory.
 #[derive(Debug)]
@@ -58,7 +66,7 @@ pub struct Directory {
     /// The damaged journals that nobody has removed yet.
     pub(crate) damaged_journals: Mutex<Vec<PathBuf>>,
     /// Set if the directory is in `log.dirs`, and could be opened.
-    pub trash: Option<Arc<Trash>>,
+    pub trash: Option<Arc<Inventory>>,
     /// The threads that open the logs found at startup.
     pub(crate) recovery: OnceLock<Arc<Team>>,
     /// The number of segments that the running recoveries have yet to scan.
@@ -118,6 +126,52 @@ impl Directory {
         self.recovery_points.as_ref().map(|files| files.checkpointed(partition)).unwrap_or_default()
     }
 
+    /// Writes checkpoint files, so that recovery after a crash reads only later records. Runs only on the maintenance
+    /// thread, so checkpoints cannot overtake each other.
+    pub(crate) fn checkpoint(&self, env: &Env, table: &Table, which: Checkpoint) {
+        if self.failure().is_some() {
+            return;
+        }
+        let work = self.files.with(|files| files.as_ref().map(|files| files.begin_checkpoint(which)));
+        let Some(work) = work else { return };
+        let partitions = match which {
+            Checkpoint::HighWatermarks => self.listed(Chore::HighWatermark),
+            _ => table.of_directory(self.place),
+        };
+        let positions = partitions.iter().filter_map(|one| Some((&one.name, one.with_log(|log| log.positions())?)));
+        if let Err(error) = work.run(positions) {
+            self.health.refusals.write(env.now().instant, |omitted_before| {
+                tracing::error!(omitted_before, "checkpoint the logs: {error}");
+            });
+            self.health.on_refusal(&error);
+        }
+    }
+
+    /// Takes its partitions that are on the agenda for a chore. Returns none if the directory has failed.
+    pub(crate) fn listed(&self, chore: Chore) -> Vec<Arc<Partition>> {
+        let listed = self.agenda.take(chore).into_iter().map(|(_, partition)| partition);
+        listed.filter(|one| one.directory().place == self.place && self.failure().is_none()).collect()
+    }
+
+    /// Queues the removal of a folder that was renamed for deletion.
+    pub(crate) fn queue_removal(self: &Arc<Self>, env: &Env, folder: String) {
+        let this = Arc::clone(self);
+        env.disks.queue(self.disk, Work::Upkeep, move || this.remove(folder));
+    }
+
+    /// Removes the folder of a deleted partition. If that fails, the next start tries again.
+    pub(crate) fn remove(&self, folder: String) {
+        let work = self.files.with(|files| files.as_ref().map(|files| files.begin_removal(vec![folder])));
+        let Some(outcome) = work.map(FolderRemoval::run) else { return };
+        let refused = self.files.with(|files| files.as_mut().map(|files| files.finish_removal(outcome)));
+        for (_, error) in refused.unwrap_or_default() {
+            tracing::error!("remove a deleted partition: {error}");
+            if error.act == FileOperation::Sync {
+                self.health.on_refusal(&error); // a failed removal is harmless, a failed sync is not
+            }
+        }
+    }
+
     /// Runs a sync, and records its duration.
     pub(crate) fn time_sync<T>(&self, sync: impl FnOnce() -> T) -> T {
         let Some((timer, disks)) = &self.flush_timer else { return sync() };
@@ -144,14 +198,9 @@ impl Directory {
         *self.damaged_journals.lock() = kept;
     }
 
-    /// Returns its trash, unless the directory has failed.
-    pub(crate) fn usable_trash(&self) -> Option<&Arc<Trash>> {
+    /// Returns the contents of its trash, unless the directory has failed.
+    pub(crate) fn usable_trash(&self) -> Option<&Arc<Inventory>> {
         self.trash.as_ref().filter(|_| self.failure().is_none())
-    }
-
-    pub(crate) fn on_trash_error(&self, error: &FileError) {
-        tracing::error!("maintain the trash: {error}");
-        self.health.on_refusal(error);
     }
 
     /// Returns whether the broker has given up the directory's lock. May block on the disk.
@@ -162,6 +211,13 @@ impl Directory {
     /// Waits until the directory fails.
     pub async fn fails(&self) {
         self.health.fails().await;
+    }
+
+    /// Measures how full its volume is. May block on the disk.
+    pub(crate) fn measure_use(&self, env: &Env) {
+        let volume = env.volume(&self.path);
+        let used = volume.and_then(|(total, free)| total.saturating_sub(free).saturating_mul(100).checked_div(total));
+        self.used_percent.store(used.and_then(|used| i8::try_from(used).ok()).unwrap_or(-1), Ordering::Relaxed);
     }
 
     /// Returns how full its volume is, if that is known.

@@ -21,8 +21,8 @@ use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
 use ottla_waiting::{Charge, Disks, Entropy, MaybeReady, Usage, Watched, before, ranks};
 use parking_lot::Mutex;
 
+use crate::env::Env;
 use crate::partition::Partition;
-use crate::replicas::Replicas;
 use crate::tiered::Budget;
 
 /// The pause between two probes of a store that is bypassed.
@@ -74,35 +74,15 @@ pub struct Courier {
     counts: Mutex<DisklessMetrics>,
 }
 
-impl Replicas {
-    /// Returns the access to parcels, if this broker has a store.
-    pub fn courier(&self) -> Option<&Arc<Courier>> {
-        self.courier.as_ref()
-    }
-
-    /// Returns the longest time by which the store delays a commit: a window, an upload and a download.
-    pub fn diskless_delay_max(&self) -> Duration {
-        let DisklessConfig { window, timeout, .. } = self.view.config().ottla.diskless;
-        window + timeout * 2
-    }
-
-    /// Returns the counters of diskless topics.
-    pub fn diskless_metrics(&self) -> DisklessMetrics {
-        let Some(courier) = &self.courier else { return DisklessMetrics::default() };
-        let is_bypassed = courier.breaker.lock().is_bypassed();
-        DisklessMetrics { is_bypassed, ..*courier.counts.lock() }
-    }
-}
-
 impl Courier {
-    pub(crate) fn new(replicas: &Replicas, store: Arc<dyn ObjectStore>, root: String) -> Courier {
+    pub(crate) fn new(env: &Env, store: Arc<dyn ObjectStore>, root: String) -> Courier {
         Courier {
             store,
             root,
-            disks: replicas.disks.clone(),
-            view: Arc::clone(&replicas.view),
-            entropy: Arc::clone(&replicas.entropy),
-            budget: Budget::new(&replicas.view),
+            disks: env.disks.clone(),
+            view: Arc::clone(&env.view),
+            entropy: Arc::clone(&env.entropy),
+            budget: Budget::new(&env.view),
             referred: Arc::default(),
             listed: Mutex::default(),
             uploading_bytes: AtomicU64::new(0),
@@ -113,6 +93,11 @@ impl Courier {
             is_retired: AtomicBool::new(false),
             counts: Mutex::default(),
         }
+    }
+
+    pub(crate) fn metrics(&self) -> DisklessMetrics {
+        let is_bypassed = self.breaker.lock().is_bypassed();
+        DisklessMetrics { is_bypassed, ..*self.counts.lock() }
     }
 
     /// Returns whether records should travel through the store now.

@@ -30,6 +30,7 @@ use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, Records};
 
 pub(crate) use self::lanes::Fetchers;
 use self::lanes::{Lane, Mailbox, Traffic};
+pub(crate) use self::offsets::ask_leader;
 use self::seat::Claim;
 pub(crate) use self::seat::Seat;
 use self::session::Session;
@@ -103,7 +104,7 @@ struct Fetcher {
 impl Fetcher {
     fn new(replicas: Arc<Replicas>, lane: Lane, mailbox: Arc<Lock<Mailbox>>, session_id: i32) -> Fetcher {
         Fetcher {
-            peers: replicas.peers.another(),
+            peers: replicas.env.peers.another(),
             size: FetchSize::new(&replicas.fetchers.growth),
             width: lane
                 .is_adaptive

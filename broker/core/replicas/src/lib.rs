@@ -4,11 +4,14 @@
 //! applies each new metadata image to it. It asks the controller for ISR changes, and reports directories to it. The
 //! format of a log is in `commit-log`.
 //!
+//! The trash, tiered storage, the cleaner, [`Folders`], [`Relocations`] and [`Assignments`] are components with their own
+//! state. They get the [`Env`], and the directories or the `table` if they need them, but never `Replicas`.
+//!
 //! Reading order:
 //!
 //! - Data path: [`Replicas`], [`partition`], [`produce`], [`openings`], `producer_budget`, `schema_log`, [`leader`], [`fetch_sessions`].
 //! - Replication: `fetcher`, `new_leaderships`, `in_sync`, `throttle`, [`moves`].
-//! - Disks: [`directory`], `directory_health`, `group_commit`, `maintenance`, [`cleaner`], `relocations`, `assign`, [`trash`].
+//! - Disks: [`directory`], `directory_health`, `folders`, `group_commit`, `maintenance`, [`cleaner`], `relocations`, `assign`, [`trash`].
 //! - The object store: `tiered`, `diskless`.
 //! - Accounting: [`counts`], [`load`], [`metrics`].
 
@@ -20,9 +23,11 @@ mod delete_records;
 pub mod directory;
 mod directory_health;
 mod diskless;
+mod env;
 mod fetch_session;
 pub mod fetch_sessions;
 mod fetcher;
+mod folders;
 mod group_commit;
 mod in_sync;
 pub mod leader;
@@ -40,10 +45,15 @@ mod relocations;
 mod replicas;
 mod schema_log;
 mod settings;
+mod table;
 pub mod testing;
 mod throttle;
 mod tiered;
 pub mod trash;
 
+pub use assign::Assignments;
 pub use diskless::{Courier, DisklessMetrics};
-pub use replicas::{Replicas, Volumes};
+pub use env::{Env, Volumes};
+pub use folders::Folders;
+pub use relocations::Relocations;
+pub use replicas::Replicas;

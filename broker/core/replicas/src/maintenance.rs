@@ -6,20 +6,26 @@
 mod sweep;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{Checkpoint, FileOperation, FolderRemoval, Log, LogSettings, SegmentRemoval};
+use ottla_commit_log::{Checkpoint, Log, LogSettings, SegmentRemoval};
 use ottla_config::BrokerConfig;
 use ottla_peers::ClusterView;
 use ottla_vocabulary::{Duration, Instant, Now};
 use ottla_waiting::{Work, before};
 
 use self::sweep::{GAP_MAX, sweep};
-use crate::agenda::Chore;
-use crate::partition::{IDLE_MIN, Partition};
+use crate::agenda::{Chore, visit};
+use crate::partition::{IDLE_MIN, Partition, Phase};
 use crate::replicas::Replicas;
 
-/// How often a directory is checked for due work.
+/// How often a directory is checked for due work, and the rate of moves is adapted.
 const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The load of replicas is sampled once in this many intervals.
+const LOAD_INTERVALS: u64 = 5;
+/// Replicas without traffic are sampled once in this many. That is still much less than the time that an average covers.
+const IDLE_LOAD_INTERVALS: u64 = 60;
 
 /// The unsynced bytes of a directory above which its busy logs are synced early, before Linux throttles their writers.
 const UNSYNCED_BYTES_MAX: u64 = 256 << 20;
@@ -98,12 +104,26 @@ impl Schedule {
 }
 
 impl Replicas {
+    /// Samples the load of replicas and adapts the rate of moves, until the task is dropped.
+    pub async fn measure(self: Arc<Self>) {
+        for round in 1u64.. {
+            self.disks.sleep(INTERVAL).await;
+            let now = self.env.now().instant;
+            if round.is_multiple_of(LOAD_INTERVALS) {
+                let listed = self.directories.iter().flat_map(|directory| directory.agenda.take(Chore::Load)).collect();
+                let due = if round.is_multiple_of(IDLE_LOAD_INTERVALS) { self.table.by_topic() } else { listed };
+                visit(due, |partitions| partitions.iter().for_each(|(_, partition)| _ = partition.sample_load(now)));
+            }
+            self.moves.adapt(&self.table, &self.view.config(), now);
+        }
+    }
+
     /// Maintains one directory until the task is dropped.
     pub async fn maintain(self: Arc<Self>, place: usize) {
         let logs = before(Arc::clone(&self).keep_recovery_points(place), Arc::clone(&self).keep_up(place));
-        let directory = self.directory(place);
+        let directory = &self.directories[place];
         match &directory.group_commit {
-            Some(group_commit) => _ = before(group_commit.maintain(&self.disks, &directory), logs).await,
+            Some(group_commit) => _ = before(group_commit.maintain(&self.disks, directory), logs).await,
             None => _ = logs.await,
         }
     }
@@ -138,7 +158,7 @@ impl Replicas {
 
     /// Returns the partitions whose logs need a sync or a resume point.
     fn unsettled(&self, place: usize) -> Vec<Arc<Partition>> {
-        let mut partitions = self.writable(place);
+        let mut partitions = self.table.writable(&self.directories[place]);
         partitions.retain(|partition| partition.with_log(Log::is_settled) == Some(false));
         partitions
     }
@@ -149,7 +169,7 @@ impl Replicas {
         loop {
             disks.sleep(INTERVAL).await;
             let now = disks.runtime().now();
-            let expires = self.wall_clock.is_trusted(now);
+            let expires = self.env.wall_clock.is_trusted(now);
             self.retry_refused(place);
             self.directories[place].tails.sweep(now.instant);
             let tasks = due.take(&self.view.config(), now.instant);
@@ -158,34 +178,19 @@ impl Replicas {
             let (this, survey) = (Arc::clone(&self), tasks.survey);
             let work = move || {
                 this.run_tasks(place, tasks, expires, now);
-                this.maintain_trash(place, expires, now);
-                this.measure_use(place);
+                this.trash.maintain(place, expires, now);
+                this.directories[place].measure_use(&this.env);
                 if survey {
-                    this.survey(place);
+                    this.cleaner.survey(&this.directories[place]);
                 }
             };
             disks.later(disk, Work::Upkeep, work).await;
         }
     }
 
-    /// Returns the partitions of a directory, or none if it has failed. The failure was already logged.
-    pub(crate) fn writable(&self, place: usize) -> Vec<Arc<Partition>> {
-        match self.directories[place].health.failure() {
-            None => self.of_directory(place),
-            Some(_) => Vec::new(),
-        }
-    }
-
-    /// Takes those [writable](Replicas::writable) partitions that are on the agenda for a chore.
-    fn listed(&self, place: usize, chore: Chore) -> Vec<Arc<Partition>> {
-        let directory = &self.directories[place];
-        let listed = directory.agenda.take(chore).into_iter().map(|(_, partition)| partition);
-        listed.filter(|one| one.directory().place == place && directory.health.failure().is_none()).collect()
-    }
-
     /// Queues syncs for rolled segments, for logs whose `flush.ms` has elapsed, and for busy logs if too much is unsynced.
     fn sync_late(&self, place: usize, now: Instant) {
-        let (mut total, mut busy) = (0, self.listed(place, Chore::Sync));
+        let (mut total, mut busy) = (0, self.directories[place].listed(Chore::Sync));
         busy.retain(|partition| {
             let unsynced = partition.sync_if_late(&self.disks, now).unwrap_or(0);
             total += unsynced;
@@ -197,11 +202,11 @@ impl Replicas {
     }
 
     fn run_tasks(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
-        self.listed(place, Chore::Repair).iter().for_each(|partition| partition.repair(&self.disks, now));
-        self.listed(place, Chore::Unlink).iter().for_each(|partition| unlink(partition, now));
-        self.directories[place].forget_removed_journals(&*self.files);
+        self.directories[place].listed(Chore::Repair).iter().for_each(|partition| partition.repair(&self.disks, now));
+        self.directories[place].listed(Chore::Unlink).iter().for_each(|partition| unlink(partition, now));
+        self.directories[place].forget_removed_journals(&*self.env.files);
         if tasks.producers {
-            let partitions = self.of_directory(place);
+            let partitions = self.table.of_directory(place);
             // Early expiration bounds memory, so it applies even while the wall clock is not trusted.
             let expire = |partition: &Partition, early: Option<Duration>| match early {
                 None if !expires => partition.status().producers,
@@ -215,13 +220,13 @@ impl Replicas {
             // A broker that is cut off does not know which partitions are unavailable.
             let may_forget = expires && self.view.is_current(now.instant);
             for idle in EARLY_EXPIRATIONS.into_iter().take_while(|_| may_forget && budget.is_short()) {
-                let partitions = self.of_directory(place);
+                let partitions = self.table.of_directory(place);
                 let fair_share = budget.fair_share(partitions.len() * self.directories.len());
                 partitions.iter().for_each(|partition| partition.forget_idle_producers(idle, fair_share, now));
             }
         }
         if tasks.retention {
-            let partitions = self.writable(place);
+            let partitions = self.table.writable(&self.directories[place]);
             if !partitions.is_empty() && !self.view.is_current(now.instant) {
                 tracing::warn!(
                     "the metadata may be outdated, so retention and compaction pause on volumes that are less than {NEARLY_FULL_PERCENT}% full; check the controllers"
@@ -234,41 +239,19 @@ impl Replicas {
         }
     }
 
-    /// Removes the folder of a deleted partition. If that fails, the next start tries again.
-    pub(crate) fn remove(&self, place: usize, folder: String) {
-        let directory = &self.directories[place];
-        let work = directory.files.with(|files| files.as_ref().map(|files| files.begin_removal(vec![folder])));
-        let Some(outcome) = work.map(FolderRemoval::run) else { return };
-        let refused = directory.files.with(|files| files.as_mut().map(|files| files.finish_removal(outcome)));
-        for (_, error) in refused.unwrap_or_default() {
-            tracing::error!("remove a deleted partition: {error}");
-            if error.act == FileOperation::Sync {
-                directory.health.on_refusal(&error); // a failed removal is harmless, a failed sync is not
-            }
-        }
+    pub(crate) fn checkpoint(&self, place: usize, which: Checkpoint) {
+        self.directories[place].checkpoint(&self.env, &self.table, which);
     }
 
-    /// Writes checkpoint files, so that recovery after a crash reads only later records. Runs only on the maintenance
-    /// thread, so checkpoints cannot overtake each other.
-    pub(crate) fn checkpoint(&self, place: usize, which: Checkpoint) {
-        let directory = &self.directories[place];
-        if directory.health.failure().is_some() {
+    /// Retries opening the logs that failed to open.
+    fn retry_refused(&self, place: usize) {
+        if !self.directories[place].has_refused.swap(false, Ordering::AcqRel) {
             return;
         }
-        let work = directory.files.with(|files| files.as_ref().map(|files| files.begin_checkpoint(which)));
-        let Some(work) = work else { return };
-        let partitions = match which {
-            Checkpoint::HighWatermarks => self.listed(place, Chore::HighWatermark),
-            _ => self.of_directory(place),
-        };
-        let positions = partitions.iter();
-        let positions =
-            positions.filter_map(|partition| Some((&partition.name, partition.with_log(|log| log.positions())?)));
-        if let Err(error) = work.run(positions) {
-            directory.health.refusals.write(self.disks.runtime().now().instant, |omitted_before| {
-                tracing::error!(omitted_before, "checkpoint the logs: {error}");
-            });
-            directory.health.on_refusal(&error);
+        for (topic, partition) in self.table.by_topic() {
+            if partition.directory().place == place && partition.status().phase == Phase::Refused {
+                self.folders.queue_open(&partition, topic);
+            }
         }
     }
 }

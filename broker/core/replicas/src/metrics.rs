@@ -1,6 +1,7 @@
 //! The metrics of partitions and log directories as plain values.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
@@ -9,7 +10,9 @@ use ottla_wire::ErrorCode;
 
 use crate::cleaner::CleanerMetrics;
 use crate::counts::Traffic;
+use crate::diskless::DisklessMetrics;
 use crate::load::Load;
+use crate::moves::MoveMetrics;
 use crate::partition::{Partition, Phase};
 use crate::replicas::Replicas;
 
@@ -138,7 +141,7 @@ pub struct LogMetrics {
 impl Replicas {
     /// Measures all local partitions.
     pub fn all_partition_metrics(&self) -> Vec<PartitionMetrics> {
-        self.all().iter().filter_map(|partition| measure_partition(partition)).collect()
+        self.table.all().iter().filter_map(|partition| measure_partition(partition)).collect()
     }
 
     /// Returns the traffic of each topic, and the total including deleted topics.
@@ -177,7 +180,7 @@ impl Replicas {
     /// Returns the number of logs that are still being opened in each of [`Replicas::directories`].
     pub fn count_opening(&self) -> Vec<usize> {
         let mut counts = vec![0; self.directories.len()];
-        for partition in self.all().iter().filter(|partition| partition.status().phase == Phase::Opening) {
+        for partition in self.table.all().iter().filter(|partition| partition.status().phase == Phase::Opening) {
             counts[partition.directory().place] += 1;
         }
         counts
@@ -185,24 +188,37 @@ impl Replicas {
 
     /// Returns the metrics of compaction.
     pub fn cleaner_metrics(&self) -> CleanerMetrics {
-        let directories = self.directories.iter().filter(|directory| directory.keeps_partitions);
-        let paths = directories.map(|directory| (directory.place, directory.path.display().to_string()));
-        self.cleaner.with(|schedule| schedule.measure(paths, self.disks.runtime().now().instant))
+        self.cleaner.metrics(&self.directories)
+    }
+
+    /// Returns the metrics of moves.
+    pub fn move_metrics(&self) -> MoveMetrics {
+        self.moves.metrics(&self.relocations)
+    }
+
+    /// Returns the metrics of tiered storage, without waiting for a disk or the store.
+    pub fn tiered_metrics(&self) -> TieredMetrics {
+        self.tier.as_ref().map(|tier| tier.metrics(&self.table)).unwrap_or_default()
+    }
+
+    /// Returns the counters of diskless topics.
+    pub fn diskless_metrics(&self) -> DisklessMetrics {
+        self.courier.as_ref().map(|courier| courier.metrics()).unwrap_or_default()
     }
 
     /// Returns the number of partitions with a transaction that has exceeded the maximum timeout.
     pub fn count_late_transactions(&self) -> usize {
         let (now, allowed) =
             (self.disks.runtime().now().wall, self.view.config().transactions.timeout_max + LATE_TRANSACTION_MARGIN);
-        let oldest = self.all().into_iter().filter_map(|partition| partition.status().oldest_transaction);
+        let oldest = self.table.all().into_iter().filter_map(|partition| partition.status().oldest_transaction);
         oldest.filter(|written| 0 < written.0 && (allowed.as_millis() as i64) < now.0 - written.0).count()
     }
 
     /// Returns the size and the free space of the volume of each of [`Replicas::directories`], if it can be measured.
     pub async fn measure_volumes(&self) -> Vec<Option<(u64, u64)>> {
         let volumes = self.directories.iter().map(|directory| {
-            let (volumes, path) = (self.volumes.clone(), directory.path.clone());
-            let asked = self.disks.later(directory.disk, Work::Serve, move || volumes.and_then(|of| of(&path)));
+            let (env, path) = (Arc::clone(&self.env), directory.path.clone());
+            let asked = self.disks.later(directory.disk, Work::Serve, move || env.volume(&path));
             let deadline = self.disks.sleep(VOLUME_MAX);
             Box::pin(async { before(deadline, asked).await.flatten() }) as BoxFuture<Option<(u64, u64)>>
         });
@@ -232,7 +248,7 @@ impl Replicas {
             .collect();
         let mut logs: Vec<(usize, TopicPartition, LogMetrics)> = Vec::new();
         let now = self.disks.runtime().now().instant;
-        for partition in self.all() {
+        for partition in self.table.all() {
             let (status, index, place) = (partition.status(), partition.index(), partition.directory().place);
             // A log that is not open is listed with size 0, because a directory that looks empty may be removed.
             if status.phase != Phase::Closed {

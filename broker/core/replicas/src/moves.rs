@@ -9,26 +9,18 @@ mod latency;
 mod rate;
 
 use std::num::NonZeroU64;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use ottla_config::BrokerConfig;
-use ottla_vocabulary::{Duration, Instant};
+use ottla_vocabulary::Instant;
 use ottla_waiting::{Lock, ranks};
 
 use self::latency::Latencies;
 use self::rate::{AdaptiveRate, Observation};
-use crate::agenda::{Chore, visit};
-use crate::replicas::Replicas;
+use crate::agenda::visit;
+use crate::relocations::Relocations;
+use crate::table::Table;
 use crate::throttle::Throttle;
-
-/// How often the rate is adapted.
-const INTERVAL: Duration = Duration::from_secs(1);
-
-/// The load of replicas is sampled once in this many intervals.
-const LOAD_INTERVALS: u64 = 5;
-/// Replicas without traffic are sampled once in this many. That is still much less than the time that an average covers.
-const IDLE_LOAD_INTERVALS: u64 = 60;
 
 /// The metrics of replicas that move to, from or within this broker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -142,51 +134,33 @@ impl Moves {
         self.sending.throttle.set_rate(rate);
         self.receiving.throttle.set_rate(rate);
     }
-}
 
-impl Replicas {
-    /// Samples the load of replicas and adapts the rate of moves, until the task is dropped.
-    pub async fn measure(self: Arc<Self>) {
-        for round in 1u64.. {
-            self.disks.sleep(INTERVAL).await;
-            let (moves, now) = (&self.moves, self.disks.runtime().now().instant);
-            if round.is_multiple_of(LOAD_INTERVALS) {
-                self.sample_loads(round.is_multiple_of(IDLE_LOAD_INTERVALS), now);
-            }
-            let census = self.take_census();
-            let rate_min = rate_min(&self.view.config());
-            moves.state.with(|state| {
-                let observation = Observation {
-                    is_moving: 0 < census.incoming + census.outgoing,
-                    has_isr_shrunk: state.census.shrinks < census.shrinks,
-                    latencies: [&moves.produces, &moves.reads, &moves.copies].map(Latencies::take),
-                    charged: [moves.sending.throttle.bytes(), moves.receiving.throttle.bytes()],
-                    rate_min,
-                    rate_max: census.rate_max.map_or(u64::MAX, NonZeroU64::get),
-                };
-                state.rate.adapt(&observation, now);
-                state.census = census;
-                moves.publish(state);
-            });
-        }
-    }
-
-    fn sample_loads(&self, includes_idle: bool, now: Instant) {
-        let listed = self.directories.iter().flat_map(|directory| directory.agenda.take(Chore::Load));
-        let listed: Vec<_> = listed.collect();
-        visit(if includes_idle { self.by_topic() } else { listed }, |partitions| {
-            partitions.iter().for_each(|(_, partition)| _ = partition.sample_load(now));
+    /// Adapts the rate to the latencies and the moves since the last call.
+    pub(crate) fn adapt(&self, table: &Table, config: &BrokerConfig, now: Instant) {
+        let census = self.take_census(table);
+        self.state.with(|state| {
+            let observation = Observation {
+                is_moving: 0 < census.incoming + census.outgoing,
+                has_isr_shrunk: state.census.shrinks < census.shrinks,
+                latencies: [&self.produces, &self.reads, &self.copies].map(Latencies::take),
+                charged: [self.sending.throttle.bytes(), self.receiving.throttle.bytes()],
+                rate_min: rate_min(config),
+                rate_max: census.rate_max.map_or(u64::MAX, NonZeroU64::get),
+            };
+            state.rate.adapt(&observation, now);
+            state.census = census;
+            self.publish(state);
         });
     }
 
     /// Counts the moves of all local partitions, if any has changed.
-    fn take_census(&self) -> Census {
-        if !self.moves.is_census_stale.swap(false, Ordering::AcqRel) {
-            return self.moves.state.with(|state| state.census);
+    fn take_census(&self, table: &Table) -> Census {
+        if !self.is_census_stale.swap(false, Ordering::AcqRel) {
+            return self.state.with(|state| state.census);
         }
-        self.moves.state.with(|state| state.census.rate_max = lowest(state.census.rate_max, state.new_rate_max.take()));
+        self.state.with(|state| state.census.rate_max = lowest(state.census.rate_max, state.new_rate_max.take()));
         let mut all = Census::default();
-        visit(self.all(), |partitions| {
+        visit(table.all(), |partitions| {
             for partition in partitions {
                 let one = partition.census();
                 all.incoming += one.incoming;
@@ -198,21 +172,20 @@ impl Replicas {
         all
     }
 
-    /// Returns the metrics of moves.
-    pub fn move_metrics(&self) -> MoveMetrics {
-        let moves = &self.moves;
+    /// Returns the metrics of moves between brokers, and of the relocations within this one.
+    pub(crate) fn metrics(&self, relocations: &Relocations) -> MoveMetrics {
         let (census, latency_backoffs, isr_backoffs) =
-            moves.state.with(|state| (state.census, state.rate.latency_backoffs, state.rate.isr_backoffs));
+            self.state.with(|state| (state.census, state.rate.latency_backoffs, state.rate.isr_backoffs));
         MoveMetrics {
             replicas_in: census.incoming,
             replicas_out: census.outgoing,
-            bytes_in: moves.receiving.bytes.load(Ordering::Relaxed),
-            bytes_out: moves.sending.bytes.load(Ordering::Relaxed),
-            rate: moves.sending.throttle.rate().unwrap_or(i64::MAX as u64),
+            bytes_in: self.receiving.bytes.load(Ordering::Relaxed),
+            bytes_out: self.sending.bytes.load(Ordering::Relaxed),
+            rate: self.sending.throttle.rate().unwrap_or(i64::MAX as u64),
             latency_backoffs,
             isr_backoffs,
-            directory_replicas: self.relocations.all().len(),
-            directory_bytes: self.throttles.relocation.bytes(),
+            directory_replicas: relocations.all().len(),
+            directory_bytes: relocations.throttle.bytes(),
         }
     }
 }

@@ -4,17 +4,19 @@
 //! A move that is interrupted by a stop restarts at the next start. One that hits an I/O error is abandoned.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_commit_log::LogCopy;
-use ottla_commit_log::layout::{future_folder, partition_of_future};
-use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
+use ottla_commit_log::layout::partition_of_future;
+use ottla_commit_log::{FileError, LogCopy};
+use ottla_vocabulary::{Duration, Offset, PartitionIndex, TopicId};
 use ottla_waiting::{Watched, Work, before, ranks};
-use ottla_wire::ErrorCode;
 
+use crate::assign::Assignments;
+use crate::directory::Directories;
+use crate::env::Env;
 use crate::partition::{Lacking, NotRelocated, Partition, end_of, follow};
-use crate::replicas::Replicas;
+use crate::table::Table;
+use crate::throttle::Throttle;
 
 /// The size of one copy step, which bounds the delay for other requests on the same disks.
 const PIECE_BYTES: u32 = 1 << 20;
@@ -28,8 +30,15 @@ const THROTTLED: Duration = Duration::from_millis(100);
 type Key = (TopicId, PartitionIndex);
 
 /// The relocations in progress.
-#[derive(Debug)]
-pub(crate) struct Relocations(Watched<Moving>);
+pub struct Relocations {
+    env: Arc<Env>,
+    directories: Directories,
+    table: Arc<Table>,
+    assignments: Arc<Assignments>,
+    /// Limits the bytes that are copied.
+    pub(crate) throttle: Throttle,
+    moving: Watched<Moving>,
+}
 
 #[derive(Debug, Default)]
 struct Moving {
@@ -61,38 +70,49 @@ enum Next {
 }
 
 impl Relocations {
-    pub(crate) const fn new() -> Relocations {
-        let moving = Moving { wanted: BTreeMap::new(), tasks: BTreeSet::new(), is_closing: false };
-        Relocations(Watched::new(ranks::PUBLISHED_STATE, moving, Offset::ZERO))
+    pub(crate) fn new(
+        env: &Arc<Env>,
+        directories: &Directories,
+        table: &Arc<Table>,
+        assignments: &Arc<Assignments>,
+    ) -> Arc<Relocations> {
+        Arc::new(Relocations {
+            env: Arc::clone(env),
+            directories: Arc::clone(directories),
+            table: Arc::clone(table),
+            assignments: Arc::clone(assignments),
+            throttle: Throttle::default(),
+            moving: Watched::new(ranks::PUBLISHED_STATE, Moving::default(), Offset::ZERO),
+        })
     }
 
     /// Returns all moves in progress.
     pub(crate) fn all(&self) -> Vec<(Key, Relocation)> {
-        self.0.read(|moving| moving.wanted.iter().map(|(key, relocation)| (*key, *relocation)).collect())
+        self.moving.read(|moving| moving.wanted.iter().map(|(key, relocation)| (*key, *relocation)).collect())
     }
 
     /// Returns the replicas that may have a copy, including those whose move was just cancelled and could be requested
     /// again.
     pub(crate) fn copying(&self) -> Vec<Key> {
-        self.0.read(|moving| moving.tasks.iter().copied().collect())
+        self.moving.read(|moving| moving.tasks.iter().copied().collect())
     }
 
     /// Stops all moves, and waits until they no longer touch any file.
     pub(crate) async fn stop(&self) {
-        drop(self.0.update_and_wake(|moving| moving.is_closing = true).1);
-        self.0.until(Offset::ZERO, |moving, _| moving.tasks.is_empty().then_some(())).await;
+        drop(self.moving.update_and_wake(|moving| moving.is_closing = true).1);
+        self.moving.until(Offset::ZERO, |moving, _| moving.tasks.is_empty().then_some(())).await;
     }
 
     /// Cancels the move of a replica, if there is one.
     pub(crate) fn give_up(&self, key: Key) {
-        if self.0.read(|moving| moving.wanted.contains_key(&key)) {
-            drop(self.0.update_and_wake(|moving| moving.wanted.remove(&key)).1);
+        if self.moving.read(|moving| moving.wanted.contains_key(&key)) {
+            drop(self.moving.update_and_wake(|moving| moving.wanted.remove(&key)).1);
         }
     }
 
     /// Sets the target directory of a replica. Returns whether a task must be started.
     fn want(&self, key: Key, from: usize, to: usize) -> bool {
-        let (begins, woken) = self.0.update_and_wake(|moving| {
+        let (begins, woken) = self.moving.update_and_wake(|moving| {
             if from == to {
                 moving.wanted.remove(&key);
                 return false;
@@ -108,7 +128,7 @@ impl Relocations {
 
     /// Returns the next step for a replica. Any step other than copying ends its task.
     fn next(&self, key: Key) -> Next {
-        let (next, woken) = self.0.update_and_wake(|moving| {
+        let (next, woken) = self.moving.update_and_wake(|moving| {
             let next = match moving.wanted.get(&key) {
                 _ if moving.is_closing => Next::Stop,
                 Some(relocation) => return Next::Copy { to: relocation.to },
@@ -122,7 +142,7 @@ impl Relocations {
     }
 
     fn end(&self, key: Key, to: usize) {
-        self.0.update(|moving| {
+        self.moving.update(|moving| {
             if moving.wanted.get(&key).is_some_and(|relocation| relocation.to == to) {
                 moving.wanted.remove(&key);
             }
@@ -130,67 +150,33 @@ impl Relocations {
     }
 
     fn on_copied(&self, key: Key, end: Offset, bytes: u64) {
-        self.0.update(|moving| {
+        self.moving.update(|moving| {
             if let Some(relocation) = moving.wanted.get_mut(&key) {
                 (relocation.end, relocation.bytes) = (end, bytes);
             }
         });
     }
-}
 
-impl Replicas {
-    /// Starts moving this broker's replica of a partition to another log directory. Returns the one that it leaves.
-    ///
-    /// # Errors
-    /// Kafka's error code if the directory is unknown, offline or cordoned, or if there is no replica. A replica that
-    /// is created later goes into that directory.
-    pub fn relocate(self: &Arc<Self>, name: &TopicPartition, path: &str) -> Result<PathBuf, ErrorCode> {
-        let is_name_cut = partition_of_future(&future_folder(name, Uuid::ONE)).as_ref() != Some(name);
-        if is_name_cut {
-            return Err(ErrorCode::InvalidTopicException);
-        }
-        let mut directories = self.directories.iter().filter(|directory| directory.keeps_partitions);
-        let to = directories.find(|directory| directory.path == Path::new(path)).ok_or(ErrorCode::LogDirNotFound)?;
-        if to.health.failure().is_some() {
-            return Err(ErrorCode::KafkaStorageError);
-        }
-        if to.is_cordoned(&self.view.config()) {
-            return Err(ErrorCode::InvalidReplicaAssignment);
-        }
-        let image = self.view.image();
-        let topic = image.topics.by_text(name.topic.as_str()).filter(|topic| topic.partition(name.partition).is_some());
-        let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let Ok(partition) = self.get(topic.id, name.partition) else {
-            self.prefer(name.clone(), to.place);
-            return Err(ErrorCode::ReplicaNotAvailable);
-        };
-        if partition.directory().health.failure().is_some() {
-            return Err(ErrorCode::KafkaStorageError);
-        }
-        let from = partition.directory().path.clone();
-        self.begin_relocation((topic.id, name.partition), partition, to.place);
-        Ok(from)
-    }
-
-    fn begin_relocation(self: &Arc<Self>, key: Key, partition: Arc<Partition>, to: usize) {
-        if self.relocations.want(key, partition.directory().place, to) {
-            self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_relocating(key, partition)));
+    /// Starts moving a replica to a directory, or changes the target of its move.
+    pub(crate) fn begin(self: &Arc<Self>, key: Key, partition: Arc<Partition>, to: usize) {
+        if self.want(key, partition.directory().place, to) {
+            self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_relocating(key, partition)));
         }
     }
 
     /// Restarts the moves that the last stop interrupted.
-    pub fn resume_relocations(self: &Arc<Self>) {
-        let partitions = self.by_topic();
-        for place in self.opened_directories() {
-            let begun = self.directories[place].files.with(|files| {
+    pub fn resume(self: &Arc<Self>) {
+        let partitions = self.table.by_topic();
+        for directory in self.directories.iter().filter(|directory| directory.id.is_some()) {
+            let begun = directory.files.with(|files| {
                 let others = files.iter().flat_map(|files| files.others());
                 let begun = others.filter_map(|(folder, _)| Some((folder.clone(), partition_of_future(folder)?)));
                 begun.collect::<Vec<_>>()
             });
             for (folder, name) in begun {
-                self.queue_removal(place, folder);
+                directory.queue_removal(&self.env, folder);
                 if let Some((topic, partition)) = partitions.iter().find(|(_, partition)| partition.name == name) {
-                    self.begin_relocation((*topic, name.partition), Arc::clone(partition), place);
+                    self.begin((*topic, name.partition), Arc::clone(partition), directory.place);
                 }
             }
         }
@@ -198,16 +184,15 @@ impl Replicas {
 
     /// Moves a replica to its target directory, which may change meanwhile.
     async fn keep_relocating(self: Arc<Self>, key: Key, partition: Arc<Partition>) {
-        let relocations = &self.relocations;
         let mut copy: Option<(usize, LogCopy)> = None;
         loop {
-            let to = match relocations.next(key) {
+            let to = match self.next(key) {
                 Next::Copy { to } => Some(to),
                 Next::GiveUp => None,
                 Next::Stop => return,
             };
             if let Some((place, stale)) = copy.take_if(|(place, _)| Some(*place) != to) {
-                self.queue_removal(place, stale.folder());
+                self.directories[place].queue_removal(&self.env, stale.folder());
             }
             let Some(to) = to else { return };
             let begun = match copy.take() {
@@ -221,21 +206,21 @@ impl Replicas {
             };
             match copied {
                 Ok(Some(more)) => {
-                    relocations.on_copied(key, more.log.log_end(), more.log.bytes());
+                    self.on_copied(key, more.log.log_end(), more.log.bytes());
                     copy = Some((to, more));
-                    self.throttle_relocation(key, to).await;
+                    self.pace(key, to).await;
                 }
                 Ok(None) => {
-                    relocations.end(key, to);
-                    let image = self.view.image();
+                    self.end(key, to);
+                    let image = self.env.view.image();
                     if let Some(described) = image.topics.partition(key.0, key.1) {
-                        self.check_assigned(&image, key.0, &partition, described);
+                        self.assignments.check(&image, key.0, &partition, described);
                     }
                 }
                 // The partition was deleted.
                 Err(NotRelocated::Closed) => {
-                    folder.into_iter().for_each(|folder| self.queue_removal(to, folder));
-                    relocations.give_up(key);
+                    folder.into_iter().for_each(|folder| self.directories[to].queue_removal(&self.env, folder));
+                    self.give_up(key);
                 }
                 Err(error) => {
                     let directory = self.directories[to].path.display();
@@ -243,8 +228,8 @@ impl Replicas {
                     if let Some(refusal) = error.refusal() {
                         self.on_refusal(refusal);
                     }
-                    folder.into_iter().for_each(|folder| self.queue_removal(to, folder));
-                    relocations.end(key, to);
+                    folder.into_iter().for_each(|folder| self.directories[to].queue_removal(&self.env, folder));
+                    self.end(key, to);
                 }
             }
         }
@@ -252,8 +237,9 @@ impl Replicas {
 
     async fn begin_copy(&self, topic: TopicId, partition: &Arc<Partition>, to: usize) -> Result<LogCopy, NotRelocated> {
         partition.opened().await;
-        let (to, partition, unique) = (self.directory(to), Arc::clone(partition), self.unique());
-        let (disk, now) = (to.disk, self.disks.runtime().now());
+        let (to, partition, unique) =
+            (Arc::clone(&self.directories[to]), Arc::clone(partition), self.env.entropy.uuid());
+        let (disk, now) = (to.disk, self.env.now());
         let begin = move || {
             let settings = Arc::clone(&partition.settings.load().log);
             let begun = to.files.with(|files| {
@@ -261,7 +247,7 @@ impl Replicas {
             });
             Ok(begun.ok_or(NotRelocated::Closed)??)
         };
-        self.disks.later(disk, Work::Upkeep, begin).await
+        self.env.disks.later(disk, Work::Upkeep, begin).await
     }
 
     /// Copies the next chunk. If little remains after that, swaps the copy in and returns `None`.
@@ -276,23 +262,23 @@ impl Replicas {
         let source_end = partition.status().log_end;
         let producer_count = copy.log.producers().producers().len();
         let read = move || (reading.lacking(end, bytes_max), reading.producers_for_copy(producer_count));
-        let (lacking, producers) = self.disks.later(partition.disk(), Work::Upkeep, read).await;
+        let (lacking, producers) = self.env.disks.later(partition.disk(), Work::Upkeep, read).await;
         let lacking = lacking?;
         let lacks_little = match &lacking {
             Lacking::Nothing => true,
             Lacking::Records(records) => records.len() < REMAINDER_BYTES,
             Lacking::Cut(..) | Lacking::Start(_) => false,
         };
-        let (this, partition, to) = (Arc::clone(self), Arc::clone(partition), self.directory(to));
+        let (this, partition, to) = (Arc::clone(self), Arc::clone(partition), Arc::clone(&self.directories[to]));
         let disk = to.disk;
         let work = move || {
-            let now = this.disks.runtime().now();
+            let now = this.env.now();
             follow(&mut copy, &lacking, now)?;
             if let Some(producers) = &producers {
                 copy.log.forget_producers_except(producers);
             }
             if let Lacking::Records(records) = &lacking {
-                this.throttles.relocation.on_copied(records.len() as u64, now.instant);
+                this.throttle.on_copied(records.len() as u64, now.instant);
             }
             // A piece is also short at the end of a segment, or before a large batch.
             let is_cut_short = matches!(lacking, Lacking::Records(_)) && copy.log.log_end() < source_end;
@@ -302,26 +288,33 @@ impl Replicas {
             // Sync before the replica is locked, because it can take long.
             copy.log.flush()?;
             let from = partition.directory().place;
-            let replaced = partition.relocate(copy, &to, this.unique(), now)?;
+            let replaced = partition.relocate(copy, &to, this.env.entropy.uuid(), now)?;
             tracing::info!(partition = %partition.name, directory = %to.path.display(), "the replica has moved");
-            this.queue_removal(from, replaced.folder);
+            this.directories[from].queue_removal(&this.env, replaced.folder);
             if let Err(refusal) = replaced.synced {
                 this.on_refusal(&refusal);
             }
             Ok(None)
         };
-        self.disks.later(disk, Work::Upkeep, work).await
+        self.env.disks.later(disk, Work::Upkeep, work).await
+    }
+
+    /// Reports an I/O error to the directory in which it occurred.
+    fn on_refusal(&self, error: &FileError) {
+        if let Some(directory) = self.directories.iter().find(|directory| error.path.starts_with(&directory.path)) {
+            directory.health.on_refusal(error);
+        }
     }
 
     /// Waits until the throttle allows more copying, or the move is cancelled.
-    async fn throttle_relocation(&self, key: Key, to: usize) {
-        while let Some(pause) = self.throttles.relocation.pause(self.disks.runtime().now().instant) {
+    async fn pace(&self, key: Key, to: usize) {
+        while let Some(pause) = self.throttle.pause(self.env.now().instant) {
             let ends = |moving: &mut Moving, _| {
                 let is_wanted = moving.wanted.get(&key).is_some_and(|relocation| relocation.to == to);
                 (moving.is_closing || !is_wanted).then_some(())
             };
-            let ends = self.relocations.0.until(Offset::ZERO, ends);
-            if before(self.disks.sleep(pause.min(THROTTLED)), ends).await.is_some() {
+            let ends = self.moving.until(Offset::ZERO, ends);
+            if before(self.env.disks.sleep(pause.min(THROTTLED)), ends).await.is_some() {
                 return;
             }
         }

@@ -1,44 +1,44 @@
-//! The local replicas: the table of partitions, their log directories, and their creation and deletion as the metadata
-//! changes.
+//! The local replicas: creates and deletes partitions as the metadata changes, and connects the components that care for
+//! their files.
 //!
 //! Partitions appear in and disappear from the table immediately, and their files follow on disk threads. Requests for
 //! a partition that is being opened wait for it. A hanging disk blocks only its own partitions.
 
 mod close;
-mod folders;
-mod held;
-mod room;
-mod table;
+mod delete;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use ottla_commit_log::Tails;
 use ottla_commit_log::clean_shutdown::downtimes;
-use ottla_commit_log::{FileError, Files, Tails};
+use ottla_commit_log::layout::{future_folder, partition_of_future};
 use ottla_config::BrokerConfig;
+use ottla_config::diskless::DisklessConfig;
 use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
-use ottla_peers::{ClusterView, Peers};
+use ottla_peers::ClusterView;
 use ottla_records::Decompressor;
-use ottla_vocabulary::{LeaderEpoch, Map, NodeId, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid};
-use ottla_waiting::{
-    BoxFuture, Disks, Entropy, Lock, MaybeReady, Shelves, Timer, Usage, WallClock, Work, all, before, ranks,
+use ottla_store::ObjectStore;
+use ottla_vocabulary::{
+    Duration, LeaderEpoch, Map, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid,
 };
+use ottla_waiting::{BoxFuture, Disks, Lock, MaybeReady, Shelves, Timer, Usage, WallClock, Work, all, before, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
-use self::held::Held;
-use self::table::Table;
 use crate::assign::Assignments;
-use crate::cleaner::Schedule;
+use crate::cleaner::Cleaner;
 use crate::counts::{BrokerCounts, TrafficCounts};
-use crate::directory::{Directory, FoundDirectory, SILENCE_MAX};
+use crate::directory::{Directories, Directory, FoundDirectory, SILENCE_MAX};
 use crate::diskless::Courier;
+use crate::env::Env;
 use crate::fetcher::Fetchers;
+use crate::folders::{Folders, found_folders};
 use crate::load::SavedLoads;
 use crate::moves::Moves;
 use crate::new_leaderships::NewLeaderships;
@@ -49,40 +49,31 @@ use crate::refusal_log::RefusalLog;
 use crate::relocations::Relocations;
 use crate::schema_log::SchemaLog;
 use crate::settings;
+use crate::table::Table;
 use crate::throttle::Throttles;
 use crate::tiered::{Remote, Tier, Tiered};
-use crate::trash::{Readers, Trash};
-
-/// The directories in which each partition was found at startup, with the topic id if the folder records one.
-type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;
-
-/// Returns the size and the free space of a directory's volume, in bytes. May block on the disk.
-pub type Volumes = Arc<dyn Fn(&Path) -> Option<(u64, u64)> + Send + Sync>;
+use crate::trash::{Inventory, Trash};
 
 /// All replicas of this node.
 pub struct Replicas {
     /// A consumer that may be sent to a follower has fetched from this broker since it started.
     pub has_rack_consumers: AtomicBool,
-    pub(crate) files: Arc<dyn Files>,
-    pub(crate) volumes: Option<Volumes>,
+    pub(crate) env: Arc<Env>,
     pub(crate) disks: Disks,
-    own: NodeId,
     pub(crate) view: Arc<ClusterView>,
-    pub(crate) peers: Arc<Peers>,
+    pub(crate) directories: Directories,
+    pub(crate) table: Arc<Table>,
+    /// Places, opens and deletes the folders of replicas.
+    pub folders: Arc<Folders>,
+    /// Keeps the files of deleted topics.
+    pub trash: Arc<Trash>,
+    /// Reports the directories of replicas to the controller.
+    pub assignments: Arc<Assignments>,
+    /// Moves replicas between directories.
+    pub relocations: Arc<Relocations>,
+    pub(crate) cleaner: Arc<Cleaner>,
     pub(crate) fetchers: Fetchers,
     pub(crate) new_leaderships: NewLeaderships,
-    pub(crate) assignments: Assignments,
-    pub(crate) entropy: Arc<Entropy>,
-    pub(crate) directories: Vec<Arc<Directory>>,
-    /// One entry for each directory, which cannot own the partitions that refer to it.
-    pub(crate) trash_readers: Vec<Readers>,
-    /// Set once the task that sends the trash's tombstones runs.
-    pub(crate) is_announcing: AtomicBool,
-    table: Table,
-    /// Set until all partitions that existed before startup have been placed.
-    found: Lock<Option<FoundFolders>>,
-    /// See [`Replicas::held`].
-    held: Lock<Option<Held>>,
     topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
     /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
@@ -99,76 +90,66 @@ pub struct Replicas {
     pub(crate) waiting_produces: Arc<AtomicUsize>,
     pub(crate) parked: Arc<Usage>,
     is_closing: AtomicBool,
-    /// A log was found to have lost synced records.
-    has_lost: AtomicBool,
-    /// The replicas that are moving between directories.
-    pub(crate) relocations: Relocations,
-    /// The requested directories of replicas that do not exist yet.
-    preferred: Lock<BTreeMap<TopicPartition, usize>>,
     pub(crate) throttles: Throttles,
     pub(crate) moves: Moves,
     pub(crate) saved_loads: SavedLoads,
     pub(crate) tier: Option<Arc<Tier>>,
     pub(crate) courier: Option<Arc<Courier>>,
-    pub(crate) wall_clock: Arc<WallClock>,
     /// The times for which the node was down, oldest first.
     pub downtimes: Vec<Range<Timestamp>>,
-    pub(crate) cleaner: Lock<Schedule>,
 }
 
 impl core::fmt::Debug for Replicas {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        f.debug_struct("Replicas").field("own", &self.own).finish_non_exhaustive()
+        f.debug_struct("Replicas").field("own", &self.env.node_id()).finish_non_exhaustive()
     }
 }
 
 impl Replicas {
-    /// Creates an empty table. Partitions are added as the metadata names them. May block on the disks.
-    pub fn new(
-        files: Arc<dyn Files>,
-        volumes: Option<Volumes>,
-        disks: Disks,
-        view: Arc<ClusterView>,
-        peers: Arc<Peers>,
-        entropy: Arc<Entropy>,
-        directories: Vec<FoundDirectory>,
-    ) -> Replicas {
-        let found = folders::found_folders(&*files, &directories);
+    /// Creates an empty table. Partitions are added as the metadata names them. `store` serves tiered storage and diskless
+    /// topics. May block on the disks.
+    pub fn new(env: Env, store: Option<Arc<dyn ObjectStore>>, directories: Vec<FoundDirectory>) -> Replicas {
+        let env = Arc::new(env);
+        let (disks, view) = (env.disks.clone(), Arc::clone(&env.view));
+        let found = found_folders(&*env.files, &directories);
         let downtimes = downtimes(directories.iter().flat_map(|found| &found.opened), disks.runtime().now().wall);
         let (backlogs, tails) = (view.usage(Part::Backlog), Arc::new(Tails::new(view.usage(Part::FetchSessions))));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
         let flushes = Arc::<Timer>::default();
-        let trash_readers = directories.iter().map(|_| Readers::new()).collect();
         let directories = directories.into_iter().enumerate().map(|(place, found)| {
             let opened = found.opened.as_ref().ok().filter(|_| found.keeps_partitions);
-            let trash = opened.map(|opened| Arc::new(Trash::new(opened, view.usage(Part::Partitions))));
+            let trash = opened.map(|opened| Arc::new(Inventory::new(opened, view.usage(Part::Partitions))));
             let directory = Directory::new(place, found, backlogs, Arc::clone(&producers), Arc::clone(&tails));
             Arc::new(Directory { flush_timer: Some((Arc::clone(&flushes), disks.clone())), trash, ..directory })
         });
-        let throttles = Throttles::default();
-        throttles.configure(&view.config());
+        let directories: Directories = directories.collect();
+        let table = Arc::new(Table::new());
+        let (mut tier, mut courier) = (None, None);
+        if let (Some(store), Some(config)) = (store, &view.config().tiered) {
+            let root = format!("{}{}", config.store.key_prefix, view.identity.cluster_id);
+            tier = Some(Tier::new(&env, Arc::clone(&store), root.clone(), config));
+            courier = Some(Arc::new(Courier::new(&env, store, root)));
+        }
+        let assignments = Assignments::new(&env, &table);
+        let relocations = Relocations::new(&env, &directories, &table, &assignments);
         let replicas = Replicas {
             has_rack_consumers: AtomicBool::new(false),
-            directories: directories.collect(),
-            trash_readers,
-            is_announcing: AtomicBool::new(false),
+            folders: Folders::new(&env, &directories, &table, found),
+            trash: Trash::new(&env, &directories, tier.as_ref()),
+            cleaner: Cleaner::new(&env, &table, Arc::clone(&relocations)),
             decompressors: Shelves::new(disks.runtime().processors()),
             moves: Moves::new(&view.config(), disks.runtime().now().instant),
             downtimes,
-            files,
-            volumes,
+            schema_log: SchemaLog::new(env.peers.another()),
+            env,
             disks,
-            own: view.identity.node_id,
             view,
-            schema_log: SchemaLog::new(peers.another()),
-            peers,
+            directories,
+            table,
+            assignments,
+            relocations,
             fetchers: Fetchers::new(),
             new_leaderships: NewLeaderships::new(),
-            assignments: Assignments::new(),
-            entropy,
-            table: Table::new(),
-            held: Lock::new(ranks::TABLE, Some(Held::new(found.keys().cloned().collect()))),
-            found: Lock::new(ranks::TABLE, Some(found)),
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
             counts: BrokerCounts::default(),
@@ -178,18 +159,14 @@ impl Replicas {
             waiting_produces: Arc::default(),
             parked: Arc::default(),
             is_closing: AtomicBool::new(false),
-            has_lost: AtomicBool::new(false),
-            relocations: Relocations::new(),
-            preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
-            throttles,
+            throttles: Throttles::default(),
             saved_loads: Lock::new(ranks::TABLE, BTreeMap::new()),
-            tier: None,
-            courier: None,
-            wall_clock: Arc::default(),
-            cleaner: Lock::new(ranks::TABLE, Schedule::new()),
+            tier,
+            courier,
         };
+        replicas.configure_throttles(&replicas.view.config());
         for place in replicas.opened_directories() {
-            replicas.measure_use(place);
+            replicas.directories[place].measure_use(&replicas.env);
             replicas.read_loads(place);
         }
         replicas
@@ -202,29 +179,25 @@ impl Replicas {
 
     /// Returns the clock check that all deletions by age share.
     pub fn wall_clock(&self) -> Arc<WallClock> {
-        Arc::clone(&self.wall_clock)
+        Arc::clone(&self.env.wall_clock)
     }
 
-    /// Returns a log directory by its index.
-    pub(crate) fn directory(&self, place: usize) -> Arc<Directory> {
-        Arc::clone(&self.directories[place])
+    /// Returns the access to parcels, if this broker has a store.
+    pub fn courier(&self) -> Option<&Arc<Courier>> {
+        self.courier.as_ref()
     }
 
-    /// Returns a random id.
-    pub(crate) fn unique(&self) -> Uuid {
-        self.entropy.uuid()
+    /// Returns the longest time by which the store delays a commit: a window, an upload and a download.
+    pub fn diskless_delay_max(&self) -> Duration {
+        let DisklessConfig { window, timeout, .. } = self.view.config().ottla.diskless;
+        window + timeout * 2
     }
 
-    /// Sets the directory for a replica that is created later. The controller's assignment takes precedence.
-    pub(crate) fn prefer(&self, name: TopicPartition, place: usize) {
-        self.preferred.with(|preferred| preferred.insert(name, place));
-    }
-
-    /// Reports an I/O error that belongs to no single partition to its directory.
-    pub(crate) fn on_refusal(&self, error: &FileError) {
-        let directory = self.directories.iter().find(|directory| error.path.starts_with(&directory.path));
-        if let Some(directory) = directory {
-            directory.health.on_refusal(error);
+    /// Starts the tasks of tiered storage, if the broker has it.
+    pub fn start_tiering(&self) {
+        if let Some(tier) = &self.tier {
+            let trash = Arc::clone(&self.trash);
+            tier.start(Arc::clone(&self.table), Box::new(move |topic| trash.has_purged(topic)));
         }
     }
 
@@ -272,21 +245,6 @@ impl Replicas {
         }
     }
 
-    /// Returns all local partitions.
-    pub(crate) fn all(&self) -> Vec<Arc<Partition>> {
-        self.table.select(|_, partition| Some(Arc::clone(partition)))
-    }
-
-    /// Returns all local partitions with their topic ids.
-    pub(crate) fn by_topic(&self) -> Vec<(TopicId, Arc<Partition>)> {
-        self.table.select(|topic, partition| Some((topic, Arc::clone(partition))))
-    }
-
-    /// Returns the partitions in one directory.
-    pub(crate) fn of_directory(&self, place: usize) -> Vec<Arc<Partition>> {
-        self.table.select(|_, partition| (partition.directory().place == place).then(|| Arc::clone(partition)))
-    }
-
     /// Returns the indexes of the directories that could be opened at startup.
     pub fn opened_directories(&self) -> impl Iterator<Item = usize> {
         self.directories.iter().enumerate().filter(|(_, directory)| directory.id.is_some()).map(|(place, _)| place)
@@ -302,7 +260,7 @@ impl Replicas {
     }
 
     async fn opened_in(&self, place: usize) {
-        let partitions = self.of_directory(place);
+        let partitions = self.table.of_directory(place);
         let (mut left, mut silences) = (partitions.len(), 0);
         for partition in &partitions {
             while before(self.disks.sleep(SILENCE_MAX), partition.opened()).await.is_none() {
@@ -317,6 +275,16 @@ impl Replicas {
                 }
                 left = opening;
             }
+        }
+    }
+
+    /// Sets aside the folders of unknown partitions, and loads the trash. Partitions that appear after this are new.
+    pub fn set_strays_aside(&self) {
+        self.folders.end_startup();
+        for place in self.opened_directories().filter(|place| self.directories[*place].keeps_partitions) {
+            let (folders, trash) = (Arc::clone(&self.folders), Arc::clone(&self.trash));
+            let load = move || trash.load(place, folders.set_strays_aside(place));
+            self.disks.queue(self.directories[place].disk, Work::Arrange, load);
         }
     }
 
@@ -336,7 +304,7 @@ impl Replicas {
     /// Applies a partition's state from the image, and returns the partition if it has a replica here. Deletes a
     /// replica that was reassigned to another broker.
     pub fn apply(
-        self: &Arc<Self>,
+        &self,
         config: &BrokerConfig,
         image: &Image,
         topic: &Topic,
@@ -346,7 +314,7 @@ impl Replicas {
         let partition = self.place(config, image, topic, index, described)?;
         self.route(config, image, topic.id, &partition);
         self.moves.on_partition_changed();
-        self.check_assigned(image, topic.id, &partition, described);
+        self.assignments.check(image, topic.id, &partition, described);
         if let Some(rate_max) = described.move_rate_max.and_then(|_| partition.census().rate_max) {
             self.moves.limit(rate_max);
         }
@@ -354,7 +322,7 @@ impl Replicas {
     }
 
     fn place(
-        self: &Arc<Self>,
+        &self,
         config: &BrokerConfig,
         image: &Image,
         topic: &Topic,
@@ -362,7 +330,7 @@ impl Replicas {
         described: &ottla_metadata::image::Partition,
     ) -> Option<Arc<Partition>> {
         let known = self.get(topic.id, index);
-        if !described.replicas.contains(&self.own) {
+        if !described.replicas.contains(&self.env.node_id()) {
             if let Ok(partition) = known {
                 tracing::info!(partition = %partition.name, "deleting a replica that was reassigned to another broker");
                 // Requests that wait are told that another broker leads.
@@ -379,12 +347,12 @@ impl Replicas {
             return Some(partition);
         }
         let name = TopicPartition::new(topic.name.clone(), index);
-        let place = self.choose(config, &name, topic.id, described.directory_of(self.own));
+        let place = self.folders.choose(config, &name, topic.id, described.directory_of(self.env.node_id()));
         let directory = Arc::clone(&self.directories[place]);
         let id = directory.id;
         let settings = settings::of_topic(config, image, &topic.name);
         let counts = self.counts_of(&topic.name);
-        let followers = Followers::new(self.own, described.clone(), self.disks.runtime().now().instant);
+        let followers = Followers::new(self.env.node_id(), described.clone(), self.disks.runtime().now().instant);
         let remote = self.tier.as_ref().map(|tier| Remote::new(tier, topic.id, index, None));
         let partition = Arc::new(Partition::new(name, directory, settings, counts, followers, remote));
         partition.join_agenda(topic.id);
@@ -392,37 +360,23 @@ impl Replicas {
         partition.count();
         self.table.insert((topic.id, index), Arc::clone(&partition));
         match id {
-            Some(_) => self.queue_open(&partition, topic.id),
+            Some(_) => self.folders.queue_open(&partition, topic.id),
             None => partition.enter(Phase::Refused),
         }
         Some(partition)
     }
 
-    /// Chooses the directory of a new replica: the one that [has its folder](Replicas::choose_copy), else the one that the
-    /// controller assigned, else the [best one](Replicas::roomiest).
-    ///
-    /// A replica that existed before startup and was not found is assumed to be in a directory that could not be
-    /// opened, if there is one. Anywhere else it would start empty.
-    fn choose(&self, config: &BrokerConfig, name: &TopicPartition, topic: TopicId, wanted: Option<Uuid>) -> usize {
-        let (found, is_new) = self.found.with(|found| match found {
-            Some(found) => (found.remove(name).unwrap_or_default(), false),
-            None => (Vec::new(), true),
-        });
-        let is_wanted = |one: &Arc<Directory>| one.keeps_partitions && one.id.is_some() && one.id == wanted;
-        let wanted = self.directories.iter().position(is_wanted);
-        let ours = found.iter().filter(|(_, id)| id.is_none_or(|id| id == topic)).map(|(place, _)| *place);
-        let here = self.choose_copy(name, &ours.collect::<Vec<_>>(), wanted);
-        let unopened = || self.directories.iter().position(|directory| directory.id.is_none()).filter(|_| !is_new);
-        let preferred = self.preferred.with(|preferred| preferred.remove(name));
-        here.or(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| self.roomiest(config))
-    }
-
     /// Applies a new configuration of the broker to the throttles and to all topics.
     pub fn reconfigure(&self, config: &BrokerConfig, image: &Image) {
-        self.throttles.configure(config);
+        self.configure_throttles(config);
         for topic in image.topics.iter() {
             self.reconfigure_topic(config, image, topic);
         }
+    }
+
+    fn configure_throttles(&self, config: &BrokerConfig) {
+        self.throttles.configure(config);
+        self.relocations.throttle.set_rate(config.replication.relocation_rate_max);
     }
 
     /// Applies the current settings to all partitions of a topic.
@@ -436,30 +390,37 @@ impl Replicas {
         }
     }
 
-    /// Removes a deleted or reassigned partition and wakes its waiters. Its files are deleted later.
-    pub(crate) fn delete(self: &Arc<Self>, topic: TopicId, index: PartitionIndex) {
-        let Some(partition) = self.withdraw(topic, index) else { return };
-        let this = Arc::clone(self);
-        self.disks.queue(partition.disk(), Work::Arrange, move || this.delete_files(&partition, topic));
-    }
-
-    /// Like [`Replicas::delete`], but leaves the files to the caller.
-    pub(crate) fn withdraw(&self, topic: TopicId, index: PartitionIndex) -> Option<Arc<Partition>> {
-        let partition = self.table.remove((topic, index))?;
-        partition.uncount();
-        partition.enter(Phase::Closed);
-        self.fetchers.assign(topic, &partition, None);
-        self.moves.on_partition_changed();
-        self.relocations.give_up((topic, index));
-        Some(partition)
-    }
-
-    /// Moves the counters of a deleted topic to `other_counts`, so that the sum over all topics never decreases.
-    pub fn absorb_counts(&self, topic: &TopicName) {
-        let removed = self.topic_counts.write().remove(topic);
-        if let Some(counts) = removed {
-            self.other_counts.absorb(counts.read());
+    /// Starts moving this broker's replica of a partition to another log directory. Returns the one that it leaves.
+    ///
+    /// # Errors
+    /// Kafka's error code if the directory is unknown, offline or cordoned, or if there is no replica. A replica that
+    /// is created later goes into that directory.
+    pub fn relocate(&self, name: &TopicPartition, path: &str) -> Result<PathBuf, ErrorCode> {
+        let is_name_cut = partition_of_future(&future_folder(name, Uuid::ONE)).as_ref() != Some(name);
+        if is_name_cut {
+            return Err(ErrorCode::InvalidTopicException);
         }
+        let mut directories = self.directories.iter().filter(|directory| directory.keeps_partitions);
+        let to = directories.find(|directory| directory.path == Path::new(path)).ok_or(ErrorCode::LogDirNotFound)?;
+        if to.health.failure().is_some() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        if to.is_cordoned(&self.view.config()) {
+            return Err(ErrorCode::InvalidReplicaAssignment);
+        }
+        let image = self.view.image();
+        let topic = image.topics.by_text(name.topic.as_str()).filter(|topic| topic.partition(name.partition).is_some());
+        let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let Ok(partition) = self.get(topic.id, name.partition) else {
+            self.folders.prefer(name.clone(), to.place);
+            return Err(ErrorCode::ReplicaNotAvailable);
+        };
+        if partition.directory().health.failure().is_some() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        let from = partition.directory().path.clone();
+        self.relocations.begin((topic.id, name.partition), partition, to.place);
+        Ok(from)
     }
 
     /// Returns whether this broker should be fenced because the disks of these directories hang. That is the case if
@@ -468,23 +429,11 @@ impl Replicas {
         if hanging.is_empty() {
             return false;
         }
-        let led = self.all().into_iter().map(|one| (one.status().role, one.directory().place));
+        let led = self.table.all().into_iter().map(|one| (one.status().role, one.directory().place));
         let led: Vec<(bool, bool)> = led
             .filter(|(role, _)| role.is_leader)
             .map(|(role, place)| (hanging.contains(&place), 1 < role.in_sync))
             .collect();
         led.contains(&(true, true)) && !led.contains(&(false, false))
-    }
-
-    /// Retries opening the logs that failed to open.
-    pub(crate) fn retry_refused(self: &Arc<Self>, place: usize) {
-        if !self.directories[place].has_refused.swap(false, Ordering::AcqRel) {
-            return;
-        }
-        for (topic, partition) in self.by_topic() {
-            if partition.directory().place == place && partition.status().phase == Phase::Refused {
-                self.queue_open(&partition, topic);
-            }
-        }
     }
 }

@@ -27,8 +27,6 @@ pub(crate) struct Throttles {
     pub(crate) leader: Throttle,
     /// Limits what it fetches from leaders.
     pub(crate) follower: Throttle,
-    /// Limits what it copies between its own log directories.
-    pub(crate) relocation: Throttle,
 }
 
 /// A rate limit.
@@ -53,7 +51,6 @@ impl Throttles {
         let replication = &config.replication;
         self.leader.set_rate(replication.leader_rate_max);
         self.follower.set_rate(replication.follower_rate_max);
-        self.relocation.set_rate(replication.relocation_rate_max);
     }
 }
 

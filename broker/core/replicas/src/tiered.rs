@@ -4,13 +4,14 @@
 //! Partitions take `turns` at their `upkeep`: leaders `copy` closed segments and delete expired ones, and every replica
 //! can `offload` what it has seen in the store. Consumers `read` and `search` through the `cache`, which falls back to
 //! `memory`, and learn the `outcomes` of transactions. A new replica skips to the end of a remote segment (`follow`).
-//! `sweep` deletes the objects of deleted topics, unless the trash `holds` them. Leaders `inherit` the segments of Kafka's plug-in.
+//! `sweep` deletes the objects of deleted topics, once their `expiries` in the trash have passed. Leaders `inherit` the
+//! segments of Kafka's plug-in.
 
 mod budget;
 mod cache;
 mod copy;
+mod expiries;
 mod follow;
-mod holds;
 mod inherit;
 mod memory;
 mod metrics;
@@ -27,24 +28,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
-use ottla_commit_log::{FileError, Files, Log, ReadError};
+use ottla_commit_log::{FileError, Log, ReadError};
 use ottla_config::broker::tiered::TieredConfig;
-use ottla_peers::{ClusterView, PeerError};
+use ottla_peers::PeerError;
 use ottla_store::{ObjectStore, StoreError};
 use ottla_tiering::{Catalog, Folder, Index, Lineage, Segment};
 use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
-use ottla_waiting::{Disk, Disks, Timer, WallClock, Work, before};
+use ottla_waiting::{Disk, Timer, Work, before};
 use parking_lot::Mutex;
 
 pub(crate) use self::budget::Budget;
 use self::cache::Cache;
 pub(crate) use self::cache::{Miss, Notify};
-pub(crate) use self::holds::Hold;
+pub(crate) use self::expiries::Expiry;
 pub(crate) use self::read::Batches;
 pub(crate) use self::search::loaded;
-use crate::diskless::Courier;
+use crate::env::Env;
 use crate::partition::Partition;
-use crate::replicas::Replicas;
+use crate::table::Table;
 use crate::throttle::Throttle;
 
 /// The least time before a failed request is repeated for a consumer or a follower.
@@ -53,24 +54,23 @@ const RETRY: Duration = Duration::from_secs(1);
 /// How long a disk may hold up a turn or a load before that counts as a failure.
 const DISK_WAIT_MAX: Duration = Duration::from_secs(60);
 
+type IsPurged = Box<dyn Fn(TopicId) -> bool + Send + Sync>;
+
 /// A broker's access to the object store.
 pub(crate) struct Tier {
     store: Arc<dyn ObjectStore>,
     /// The cluster's folder.
     root: String,
-    files: Arc<dyn Files>,
-    disks: Disks,
-    view: Arc<ClusterView>,
+    env: Arc<Env>,
     budget: Budget,
     cache: Mutex<Cache>,
     /// The size of the chunks that are in memory because their disks were full.
     memory_bytes: Arc<AtomicU64>,
     /// The tiered topics of this process, each with a metadata offset at which it existed.
     topics: Mutex<BTreeMap<TopicId, (TopicName, Offset)>>,
-    /// The holds that are not in the store yet.
-    holds: Mutex<BTreeMap<TopicId, Hold>>,
-    is_storing_holds: AtomicBool,
-    wall_clock: Arc<WallClock>,
+    /// The expiries that are not in the store yet.
+    expiries: Mutex<BTreeMap<TopicId, Expiry>>,
+    is_storing_expiries: AtomicBool,
     copying: Throttle,
     fetching: Throttle,
     failures: AtomicU64,
@@ -160,41 +160,6 @@ impl Failure {
     }
 }
 
-impl Replicas {
-    /// Sets the store for tiered storage and diskless topics. Call it before partitions are added.
-    #[must_use]
-    pub fn with_store(mut self, store: Option<Arc<dyn ObjectStore>>) -> Replicas {
-        self.tier = store.zip(self.view.config().tiered.as_ref()).map(|(store, config)| {
-            let budget = Budget::new(&self.view);
-            Arc::new(Tier {
-                store,
-                root: format!("{}{}", config.store.key_prefix, self.view.identity.cluster_id),
-                files: self.files.clone(),
-                disks: self.disks.clone(),
-                view: Arc::clone(&self.view),
-                cache: Mutex::new(Cache::new(config.store.cache_bytes, &budget)),
-                budget,
-                memory_bytes: Arc::default(),
-                topics: Mutex::default(),
-                holds: Mutex::default(),
-                is_storing_holds: AtomicBool::new(false),
-                wall_clock: self.wall_clock(),
-                copying: Throttle::default(),
-                fetching: Throttle::default(),
-                failures: AtomicU64::new(0),
-                copy_throttles: Timer::default(),
-                fetch_throttles: Timer::default(),
-                reads: Timer::default(),
-                turns: Arc::default(),
-                overdue: Mutex::default(),
-            })
-        });
-        self.courier =
-            self.tier.as_ref().map(|tier| Arc::new(Courier::new(&self, Arc::clone(&tier.store), tier.root.clone())));
-        self
-    }
-}
-
 impl std::fmt::Debug for Tier {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Tier").field("root", &self.root).finish_non_exhaustive()
@@ -202,12 +167,42 @@ impl std::fmt::Debug for Tier {
 }
 
 impl Tier {
+    pub(crate) fn new(env: &Arc<Env>, store: Arc<dyn ObjectStore>, root: String, config: &TieredConfig) -> Arc<Tier> {
+        let budget = Budget::new(&env.view);
+        Arc::new(Tier {
+            store,
+            root,
+            env: Arc::clone(env),
+            cache: Mutex::new(Cache::new(config.store.cache_bytes, &budget)),
+            budget,
+            memory_bytes: Arc::default(),
+            topics: Mutex::default(),
+            expiries: Mutex::default(),
+            is_storing_expiries: AtomicBool::new(false),
+            copying: Throttle::default(),
+            fetching: Throttle::default(),
+            failures: AtomicU64::new(0),
+            copy_throttles: Timer::default(),
+            fetch_throttles: Timer::default(),
+            reads: Timer::default(),
+            turns: Arc::default(),
+            overdue: Mutex::default(),
+        })
+    }
+
+    /// Starts the sweep and the turns of the partitions. `is_purged` returns whether a client has purged a topic.
+    pub(crate) fn start(self: &Arc<Self>, table: Arc<Table>, is_purged: IsPurged) {
+        let interval = self.config(|config| config.interval);
+        self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_sweeping(is_purged, interval)));
+        self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_queueing(table, interval)));
+    }
+
     fn config<T>(&self, read: impl FnOnce(&TieredConfig) -> T) -> T {
-        read(self.view.config().tiered.as_ref().expect("only a restart disables tiered storage"))
+        read(self.env.view.config().tiered.as_ref().expect("only a restart disables tiered storage"))
     }
 
     fn now(&self) -> Now {
-        self.disks.runtime().now()
+        self.env.now()
     }
 
     /// Returns how many chunks all turns together may have in memory.
@@ -230,13 +225,13 @@ impl Tier {
         if self.overdue.lock().contains(&(disk, work)) {
             return Err(Failure::Hanging);
         }
-        let mut job = self.disks.later(disk, work, act);
-        if let Some(done) = before(self.disks.sleep(DISK_WAIT_MAX), &mut job).await {
+        let mut job = self.env.disks.later(disk, work, act);
+        if let Some(done) = before(self.env.disks.sleep(DISK_WAIT_MAX), &mut job).await {
             return done;
         }
         self.overdue.lock().push((disk, work));
         let this = Arc::clone(self);
-        self.disks.runtime().spawn(Box::pin(async move {
+        self.env.disks.runtime().spawn(Box::pin(async move {
             drop(job.await);
             let mut overdue = this.overdue.lock();
             if let Some(place) = overdue.iter().position(|one| *one == (disk, work)) {
@@ -252,7 +247,7 @@ impl Tier {
         loop {
             throttle.set_rate(self.config(rate));
             match throttle.pause(self.now().instant) {
-                Some(pause) => self.disks.sleep(pause.min(RETRY)).await,
+                Some(pause) => self.env.disks.sleep(pause.min(RETRY)).await,
                 None => break,
             }
         }

@@ -1,9 +1,10 @@
 //! The trash: the files of deleted topics, kept so that a client can restore them. docs/internals/design/trash.md explains
 //! why it survives crashes.
 //!
-//! Each log directory has its own [`Trash`]. A topic has one folder there, with a `note` and its groups' `offsets`, and
-//! each of its replicas keeps its folder and gets a note too. `admit` fills the trash, `expire` empties it, and clients
-//! `list` and `read` it. Erased topics leave `tombstones`, which brokers `announce` to each other.
+//! The [`Trash`] takes closed logs, and never sees a live partition. Each log directory has a `Bin`, which does the work
+//! on that disk, and an [`Inventory`] of its contents. A topic has one folder there, with a `note` and its groups'
+//! `offsets`, and each of its replicas keeps its folder and gets a note too. `admit` fills the trash, `expire` empties it,
+//! and clients `list` and `read` it. Erased topics leave `tombstones`, which brokers `announce` to each other.
 
 mod admit;
 mod announce;
@@ -26,13 +27,17 @@ use ottla_vocabulary::{Duration, PartitionIndex, TopicId};
 use ottla_waiting::{Charge, Lock, Usage, ranks};
 use parking_lot::Mutex;
 
+pub(crate) use self::admit::ClosedReplica;
 pub use self::list::{ListedDirectory, TrashAction};
 use self::note::Note;
 use self::offsets::Unsaved;
-pub(crate) use self::read::Readers;
+use self::read::Readers;
 pub use self::read::TrashedRecords;
 pub use self::tombstones::Erased;
 use self::tombstones::{Tombstone, Tombstones};
+use crate::directory::{Directories, Directory};
+use crate::env::Env;
+use crate::tiered::{Expiry, Tier};
 
 /// The time that a request waits for a disk or the object store. A purge waits twice, and clients give up after 30 seconds.
 const WAIT_MAX: Duration = Duration::from_secs(10);
@@ -42,12 +47,35 @@ const TOPIC_BYTES: u64 = 400;
 /// The same for a replica, without the name of its folder.
 const REPLICA_BYTES: u64 = 120;
 
-/// The deleted topics in one log directory.
-#[derive(Debug)]
+/// The trash of a broker.
 pub struct Trash {
+    env: Arc<Env>,
+    tier: Option<Arc<Tier>>,
+    directories: Directories,
+    /// One for each directory of `log.dirs` that could be opened.
+    bins: Vec<Arc<Bin>>,
+    /// Set once the task that sends the tombstones runs.
+    is_announcing: AtomicBool,
+}
+
+/// The trash in one log directory.
+struct Bin {
+    env: Arc<Env>,
+    tier: Option<Arc<Tier>>,
+    directory: Arc<Directory>,
+    inventory: Arc<Inventory>,
+    readers: Readers,
+    /// The earlier processes, as each directory with a bin has recorded them.
+    past_incarnations: Vec<PastIncarnations>,
+    /// Set once the log has said that the volume is too full for a trash.
+    has_warned: AtomicBool,
+}
+
+/// The deleted topics in one log directory. Coordinators reach it through their partitions, to save offsets.
+#[derive(Debug)]
+pub struct Inventory {
     files: Arc<dyn Files>,
     path: PathBuf,
-    past_incarnations: PastIncarnations,
     /// All topics, also those whose notes are unread. A new one has its note here until that is stored.
     index: Mutex<BTreeMap<TopicId, Option<Note>>>,
     /// The topics whose offsets each coordinator has yet to save.
@@ -59,8 +87,6 @@ pub struct Trash {
     contents: Lock<Contents>,
     /// Set once the notes that were found at startup have been read.
     is_loaded: AtomicBool,
-    /// Set once the log has said that the volume is too full for a trash.
-    has_warned: AtomicBool,
     /// The size of the segments that an eviction would free. They count until they are gone, or a volume would grow for them.
     pub bytes: AtomicU64,
     /// The number of replicas.
@@ -99,28 +125,82 @@ struct KeptReplica {
 }
 
 impl Trash {
-    /// Creates the trash of a directory from the names of its folders. Reads no file.
-    pub(crate) fn new(directory: &LogDirectory, usage: &Arc<Usage>) -> Trash {
+    pub(crate) fn new(env: &Arc<Env>, directories: &Directories, tier: Option<&Arc<Tier>>) -> Arc<Trash> {
+        let with_trash = || directories.iter().filter_map(|directory| Some((directory, directory.trash.as_ref()?)));
+        let past =
+            |directory: &Directory| directory.files.with(|files| Some(files.as_ref()?.past_incarnations().clone()));
+        let bins = with_trash().map(|(directory, inventory)| Bin {
+            env: Arc::clone(env),
+            tier: tier.cloned(),
+            directory: Arc::clone(directory),
+            inventory: Arc::clone(inventory),
+            readers: Readers::new(),
+            past_incarnations: with_trash().filter_map(|(directory, _)| past(directory)).collect(),
+            has_warned: AtomicBool::new(false),
+        });
+        Arc::new(Trash {
+            env: Arc::clone(env),
+            tier: tier.cloned(),
+            directories: Arc::clone(directories),
+            bins: bins.map(Arc::new).collect(),
+            is_announcing: AtomicBool::new(false),
+        })
+    }
+
+    fn bin(&self, place: usize) -> Option<&Arc<Bin>> {
+        self.bins.iter().find(|bin| bin.directory.place == place)
+    }
+}
+
+impl Bin {
+    fn is_usable(&self) -> bool {
+        self.directory.failure().is_none()
+    }
+
+    /// Returns whether the notes have been read, and the broker still owns the directory. May block on the disk.
+    fn is_open(&self) -> bool {
+        self.inventory.is_loaded.load(Ordering::Acquire) && !self.directory.is_closed()
+    }
+
+    fn on_error(&self, error: &FileError) {
+        tracing::error!("maintain the trash: {error}");
+        self.directory.health.on_refusal(error);
+    }
+
+    fn note_expiry(&self, id: TopicId, expiry: Expiry) {
+        if let Some(tier) = &self.tier {
+            tier.note_expiry(id, expiry);
+        }
+    }
+
+    fn store_expiries(&self) {
+        if let Some(tier) = &self.tier {
+            tier.store_expiries();
+        }
+    }
+}
+
+impl Inventory {
+    /// Creates the inventory of a directory from the names of its folders. Reads no file.
+    pub(crate) fn new(directory: &LogDirectory, usage: &Arc<Usage>) -> Inventory {
         let ids = directory.others().iter().filter_map(|(name, _)| topic_of_trash(name));
         let contents = Contents { topics: BTreeMap::new(), memory_bytes: 0, charge: usage.charge(0) };
-        Trash {
+        Inventory {
             files: Arc::clone(directory.files()),
             path: directory.path().to_owned(),
-            past_incarnations: directory.past_incarnations().clone(),
             index: Mutex::new(ids.map(|id| (id, None)).collect()),
             unsaved: Mutex::default(),
             tombstones: Mutex::new(Tombstones::new(usage.charge(0))),
             strays: Mutex::default(),
             contents: Lock::new(ranks::LOG, contents),
             is_loaded: AtomicBool::new(false),
-            has_warned: AtomicBool::new(false),
             bytes: AtomicU64::new(0),
             replicas: AtomicU64::new(0),
             evictions: AtomicU64::new(0),
         }
     }
 
-    /// Returns [`Trash::bytes`], unless notes from before the start are still unread.
+    /// Returns [`Inventory::bytes`], unless notes from before the start are still unread.
     pub(crate) fn known_bytes(&self) -> Option<u64> {
         (self.is_loaded.load(Ordering::Acquire) || self.is_empty()).then(|| self.bytes.load(Ordering::Relaxed))
     }

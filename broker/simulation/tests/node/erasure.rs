@@ -54,7 +54,7 @@ fn check_erased(world: &World) {
     world.pass(ERASED_MS);
     assert_eq!(holders(&world.disk, Path::new("/data")), [""; 0]);
     let after = World::open(world.disk.after_power_loss(1));
-    assert_eq!((after.log_end("other"), after.apis.node().replicas.has_lost()), (3, false));
+    assert_eq!((after.log_end("other"), after.apis.node().replicas.folders.has_lost()), (3, false));
 }
 
 #[test]

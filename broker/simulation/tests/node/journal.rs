@@ -90,7 +90,7 @@ fn a_damaged_last_commit_is_counted_until_its_file_is_deleted() {
     let after = start(disk, 1 << 16);
     let count = || after.apis.node().replicas.directories()[0].damaged_journal_count();
     after.pass(3000);
-    assert_eq!((count(), after.apis.node().replicas.has_lost()), (1, true));
+    assert_eq!((count(), after.apis.node().replicas.folders.has_lost()), (1, true));
     assert_eq!(after.disk.facts(Path::new("/data/wide-0/ottla-damaged")), Ok(None), "the loss has been reported");
     after.disk.remove(Path::new("/data/ottla-journal.damaged-1")).unwrap();
     after.pass(2000);

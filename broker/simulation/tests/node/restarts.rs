@@ -57,9 +57,9 @@ fn a_partition_with_messages_from_before_kafka_0_11_opens() {
 fn an_empty_log_is_not_reported_as_having_records_wherever_it_ends() {
     let world = World::open(stopped());
     let node = world.apis.node();
-    assert_eq!((produce(&world, [0]), node.replicas.with_records().len()), ([ErrorCode::None], 1));
+    assert_eq!((produce(&world, [0]), node.replicas.folders.with_records().len()), ([ErrorCode::None], 1));
     let topic = node.image().topics.by_text("flights").unwrap().id;
     let partition = node.replicas.get(topic, PartitionIndex(0)).unwrap();
     assert_eq!(partition.delete_records(Offset(1)), Ok(Offset(1)));
-    assert!(node.replicas.with_records().is_empty());
+    assert!(node.replicas.folders.with_records().is_empty());
 }

@@ -231,7 +231,7 @@ fn the_offsets_in_a_description_count_as_memory_while_it_is_held() {
     world.pass(1500);
     let used = || world.apis.node().view().usage(Part::Partitions).bytes();
     let before = used();
-    let coming = world.runtime.start(world.apis.node().replicas.ask_trash(TrashAction::Describe(TopicId(id))));
+    let coming = world.runtime.start(world.apis.node().replicas.trash.ask(TrashAction::Describe(TopicId(id))));
     world.runtime.run();
     let description = coming.take().unwrap();
     assert!(before + 200 < used());

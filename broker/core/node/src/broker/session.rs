@@ -10,7 +10,7 @@ use ottla_metadata::decide::heartbeat::HeartbeatReply;
 use ottla_metadata::held::{self, HeldLog};
 use ottla_metadata::image::{Image, directory};
 use ottla_peers::{PeerAnswer, PeerError, accepted};
-use ottla_replicas::Replicas;
+use ottla_replicas::Folders;
 use ottla_vocabulary::{BrokerEpoch, Duration, Instant, Offset, TopicPartition, Uuid};
 use ottla_waiting::before;
 use ottla_wire::broker_registration_request::{Feature, HeldTopic, Listener};
@@ -41,7 +41,7 @@ impl Broker {
                 Ok(epoch) => {
                     logged = None;
                     tracing::info!(epoch = epoch.0, "registered with the controller");
-                    self.replicas.on_registered();
+                    self.replicas.folders.on_registered();
                     self.view.set_broker_epoch(Some(epoch));
                     self.send_heartbeats(epoch).await;
                     self.view.set_broker_epoch(None);
@@ -203,14 +203,14 @@ impl Broker {
             is_migrating_zk_broker: false,
             log_dirs: directories.into(),
             previous_broker_epoch: self.former_epoch().map_or(-1, |epoch| epoch.0),
-            held_topics: self.replicas.held().map(|held| held_topics(held, &self.replicas).into()),
+            held_topics: self.replicas.folders.surviving().map(|logs| held_topics(logs, &self.replicas.folders).into()),
         }
     }
 
     /// Returns the previous broker epoch if no data was lost since, which keeps this broker's replicas eligible for
     /// leadership.
     fn former_epoch(&self) -> Option<BrokerEpoch> {
-        let past_incarnations = self.past_incarnations.as_ref().filter(|_| !self.replicas.has_lost())?;
+        let past_incarnations = self.past_incarnations.as_ref().filter(|_| !self.replicas.folders.has_lost())?;
         let image = self.view.image();
         if self.lacks_a_directory(&image) {
             return None;
@@ -264,7 +264,12 @@ impl Broker {
             want_fence: self.replicas.must_hand_over(&self.life.read(|life| life.hanging.clone())),
             want_shut_down: Stage::PendingControlledShutdown <= self.stage(),
             offline_log_dirs: offline.into(),
-            disk_used_percent: self.replicas.used_percent().and_then(|used| i8::try_from(used).ok()).unwrap_or(-1),
+            disk_used_percent: self
+                .replicas
+                .folders
+                .used_percent()
+                .and_then(|used| i8::try_from(used).ok())
+                .unwrap_or(-1),
             memory_limit: self.view.config().ottla.memory_limit.unwrap_or(0).cast_signed(),
         }
     }
@@ -274,8 +279,8 @@ impl Broker {
     }
 }
 
-fn held_topics(found: BTreeSet<TopicPartition>, replicas: &Replicas) -> Vec<HeldTopic<'static>> {
-    let (with_records, damaged) = (replicas.with_records(), replicas.damaged());
+fn held_topics(found: BTreeSet<TopicPartition>, folders: &Folders) -> Vec<HeldTopic<'static>> {
+    let (with_records, damaged) = (folders.with_records(), folders.damaged());
     let log = |one: &TopicPartition| {
         (one.partition, HeldLog { has_records: with_records.contains(one), is_damaged: damaged.contains(one) })
     };

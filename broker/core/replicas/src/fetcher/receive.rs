@@ -11,6 +11,7 @@ use ottla_wire::{ErrorCode, Records};
 use crate::counts::BrokerCount;
 use crate::partition::{Copied, Partition, Wanted};
 use crate::replicas::Replicas;
+use crate::tiered::Tiered;
 
 impl Replicas {
     /// Returns how long a throttle delays the next fetch of a partition. In-sync replicas are never throttled, because
@@ -34,7 +35,7 @@ impl Replicas {
         let log_start = Offset(received.log_start_offset);
         let is_out_of_range = received.error_code == ErrorCode::OffsetOutOfRange.code() && Offset(0) <= log_start;
         if received.error_code == ErrorCode::OffsetMovedToTieredStorage.code() {
-            self.skip_offloaded(partition, asked, log_start);
+            Tiered::skip_offloaded(partition, asked, log_start);
         }
         if received.error_code != 0 && !is_out_of_range {
             let code = ErrorCode::from_code(received.error_code);

@@ -60,7 +60,7 @@ impl Replicas {
     /// Writes the loads of a directory's replicas. A failure costs only that history, so it does not fail the shutdown.
     pub(crate) fn save_loads(&self, place: usize) {
         let mut bytes = Vec::new();
-        for (topic, partition) in self.by_topic().iter().filter(|(_, one)| one.directory().place == place) {
+        for (topic, partition) in self.table.by_topic().iter().filter(|(_, one)| one.directory().place == place) {
             let averages = self.averages_of(partition);
             if SAVED_SECONDS_MIN <= averages.0[1][0].seconds {
                 bytes.extend([&topic.0.0[..], &partition.index().0.to_be_bytes(), &averages.encode()].concat());
@@ -69,7 +69,7 @@ impl Replicas {
         let path = self.directories[place].path.join(FILE);
         if !bytes.is_empty()
             && self.directories[place].failure().is_none()
-            && let Err(error) = replace_whole(&*self.files, &path, &bytes, Durability::Unsynced)
+            && let Err(error) = replace_whole(&*self.env.files, &path, &bytes, Durability::Unsynced)
         {
             tracing::warn!("cannot save the load of replicas: {error}");
         }
@@ -78,8 +78,8 @@ impl Replicas {
     /// Reads the saved loads of a directory, and removes the file, which would be outdated after a crash.
     pub(crate) fn read_loads(&self, place: usize) {
         let path = self.directories[place].path.join(FILE);
-        let Ok(Some(bytes)) = read_whole(&*self.files, &path, FILE_BYTES_MAX) else { return };
-        if let Err(error) = self.files.remove(&path) {
+        let Ok(Some(bytes)) = read_whole(&*self.env.files, &path, FILE_BYTES_MAX) else { return };
+        if let Err(error) = self.env.files.remove(&path) {
             tracing::warn!("cannot remove the saved load of replicas: {error}");
         }
         self.saved_loads.with(|saved| saved.extend(bytes.chunks_exact(ENTRY_BYTES).filter_map(decode_entry)));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_vocabulary::{LeaderEpoch, Offset};
 
 use super::{Partition, Phase};
-use crate::trash::Trash;
+use crate::trash::Inventory;
 
 impl Partition {
     /// Returns whether this node leads the partition.
@@ -29,8 +29,8 @@ impl Partition {
         self.status().phase == Phase::Closed
     }
 
-    /// Returns the trash of its log directory.
-    pub fn trash(&self) -> Option<Arc<Trash>> {
+    /// Returns the contents of the trash in its log directory.
+    pub fn trash(&self) -> Option<Arc<Inventory>> {
         self.directory().usable_trash().cloned()
     }
 

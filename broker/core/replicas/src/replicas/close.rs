@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_commit_log::{Checkpoint, FileError, FileOperation, Log, LogPositions, past_incarnations};
+use ottla_commit_log::{Checkpoint, FileError, FileOperation, Log, LogPositions};
 use ottla_vocabulary::{BrokerEpoch, TopicPartition};
 use ottla_waiting::{BoxFuture, Team, Work, all};
 
@@ -41,7 +41,7 @@ impl Replicas {
     /// When something could not be written, which makes the stop unclean.
     pub async fn close(self: &Arc<Self>, epoch: BrokerEpoch, is_clean: bool) -> Result<(), FileError> {
         // Until startup has placed the folders that it found, nobody knows which of them need recovery.
-        let is_starting = self.view.config().roles.broker && self.found.with(|found| found.is_some());
+        let is_starting = self.view.config().roles.broker && self.folders.is_starting();
         let is_clean = is_clean && !is_starting;
         self.relocations.stop().await;
         let closing = self.opened_directories().map(|place| {
@@ -55,7 +55,7 @@ impl Replicas {
             closed.iter().any(|(_, logs)| logs.failure.as_ref().is_some_and(|error| error.act == FileOperation::Sync));
         let epoch = if has_lost { BrokerEpoch(-1) } else { epoch };
         if has_lost {
-            self.forget_incarnations();
+            self.folders.forget_incarnations();
         }
         let marking = closed.into_iter().map(|(place, logs)| {
             let this = Arc::clone(self);
@@ -71,7 +71,7 @@ impl Replicas {
 
     /// Writes the last files of all logs first, so that one call can sync them.
     async fn close_logs(self: Arc<Self>, place: usize) -> ClosedLogs {
-        let directory = self.directory(place);
+        let directory = Arc::clone(&self.directories[place]);
         if let Some(group_commit) = &directory.group_commit {
             group_commit.begin_close();
         }
@@ -80,7 +80,7 @@ impl Replicas {
         self.disks.later(directory.disk, Work::Arrange, || ()).await;
         let begin = |partition: Arc<Partition>| (partition.name.clone(), partition.close().map(Log::begin_close));
         let (mut closed, mut closing) = (ClosedLogs::default(), Vec::new());
-        for (name, begun) in Arc::clone(&team).map(self.of_directory(place), begin).await {
+        for (name, begun) in Arc::clone(&team).map(self.table.of_directory(place), begin).await {
             match begun {
                 Some(Ok(log)) => closing.push((name, log)),
                 Some(Err(error)) => closed.on_error(&name, error),
@@ -114,7 +114,7 @@ impl Replicas {
         let positions = closed.positions.iter().map(|(partition, positions)| (partition, *positions));
         // A partition without a folder has no log that needs recovery.
         let has_folder =
-            |name: &TopicPartition| !matches!(self.files.facts(&files.path().join(name.to_string())), Ok(None));
+            |name: &TopicPartition| !matches!(self.env.files.facts(&files.path().join(name.to_string())), Ok(None));
         match closed.unopened.into_iter().find(has_folder) {
             None if !is_clean => files.begin_checkpoint(Checkpoint::All).run(positions),
             // The marker claims that no log needs recovery, which is unknown for this one.
@@ -128,17 +128,6 @@ impl Replicas {
                 let downtimes = Vec::from_iter(self.downtimes.iter().map(|one| one.start..one.end.min(now)));
                 files.close(positions, epoch, &downtimes)
             }
-        }
-    }
-
-    /// Removes the record of earlier processes from all directories. A completely failed disk keeps its record, which
-    /// is harmless because all directories must agree.
-    pub fn forget_incarnations(&self) {
-        for place in self.opened_directories() {
-            let (files, path) = (self.files.clone(), self.directories[place].path.clone());
-            self.disks.queue(self.directories[place].disk, Work::Arrange, move || {
-                let _refused = past_incarnations::forget(&*files, &path);
-            });
         }
     }
 }

@@ -179,7 +179,7 @@ impl Tier {
             if let Loaded::Chunk(chunk) = entry.loaded
                 && let Some(disk) = chunk.disk
             {
-                self.disks.queue(disk, Work::Serve, move || drop(chunk));
+                self.env.disks.queue(disk, Work::Serve, move || drop(chunk));
             }
         }
     }
@@ -219,7 +219,7 @@ impl Tiered {
             let charge = self.tier.budget.usage.charge(bytes.into());
             drop(cache);
             let (this, load) = (self.clone(), load(self.clone()));
-            self.tier.disks.runtime().spawn(Box::pin(async move {
+            self.tier.env.disks.runtime().spawn(Box::pin(async move {
                 let loaded = load.await;
                 if matches!(loaded, Err(Failure::Damaged(_))) && key != this.remote.folder.segments() {
                     // A replica may have copied the records again, under another name.

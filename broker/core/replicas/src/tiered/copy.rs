@@ -119,7 +119,8 @@ impl Tiered {
     }
 
     async fn stamp_from(&self, from: Offset) -> Result<Option<Stamp>, Failure> {
-        self.on_disk(move |this| this.with_log(|log| Ok(Stamp::of(log, this.tier.view.identity.node_id, from)))).await
+        self.on_disk(move |this| this.with_log(|log| Ok(Stamp::of(log, this.tier.env.view.identity.node_id, from))))
+            .await
     }
 
     /// Makes a segment count.
@@ -148,7 +149,7 @@ impl Tiered {
 
     /// Returns where to copy in order to get past the stored records. A log that lacks later tombstones needs its own chain.
     fn copy_start(&self, log: &Log, catalog: &Catalog, stored: Offset) -> Offset {
-        let stamp = Stamp::of(log, self.tier.view.identity.node_id, stored);
+        let stamp = Stamp::of(log, self.tier.env.view.identity.node_id, stored);
         stamp.map_or(stored, |stamp| catalog.chain_end(&committed(log), stamp))
     }
 

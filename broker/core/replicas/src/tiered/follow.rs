@@ -13,38 +13,39 @@ use ottla_vocabulary::{LeaderEpoch, Offset};
 
 use super::{Failure, RETRY, Tiered};
 use crate::counts::RemoteCount;
+use crate::fetcher::ask_leader;
 use crate::partition::{Partition, Wanted};
-use crate::replicas::Replicas;
 
 /// Special timestamps of ListOffsets.
 const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 
-impl Replicas {
+impl Tiered {
     /// Handles OFFSET_MOVED_TO_TIERED_STORAGE in the background. `start` is the leader's log start offset.
-    pub(crate) fn skip_offloaded(self: &Arc<Self>, partition: &Arc<Partition>, asked: Wanted, start: Offset) {
+    pub(crate) fn skip_offloaded(partition: &Arc<Partition>, asked: Wanted, start: Offset) {
+        let Some(tiered) = Tiered::of(partition) else { return };
         // With metadata that lags behind the leader's, the next round would take the topic for disabled.
-        let tiered = Tiered::of(partition).filter(|_| partition.settings.load().tiering.is_enabled);
-        let Some(tiered) = tiered.filter(|one| !one.remote.is_skipping.swap(true, Ordering::AcqRel)) else { return };
-        let this = Arc::clone(self);
-        self.disks.runtime().spawn(Box::pin(async move {
+        if !partition.settings.load().tiering.is_enabled || tiered.remote.is_skipping.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        Arc::clone(tiered.tier.env.disks.runtime()).spawn(Box::pin(async move {
             tiered.count(RemoteCount::Skips, 1);
-            if let Err(failure) = this.try_skip(&tiered, asked, start).await {
+            if let Err(failure) = tiered.try_skip(asked, start).await {
                 tiered.count_failure(RemoteCount::FailedSkips, &failure);
                 tiered.report("continue after the records in", &failure);
             }
-            this.disks.sleep(RETRY).await;
+            tiered.tier.env.disks.sleep(RETRY).await;
             tiered.remote.is_skipping.store(false, Ordering::Release);
         }));
     }
 
-    async fn try_skip(&self, tiered: &Tiered, asked: Wanted, start: Offset) -> Result<(), Failure> {
-        let (remote, partition) = (&tiered.remote, &tiered.partition);
-        let (local_start, _) = self.ask_leader(partition, asked.leader_epoch, EARLIEST_LOCAL).await?;
-        let (last, epoch) = self.ask_leader(partition, asked.leader_epoch, LATEST_TIERED).await?;
-        let mut part = match tiered.find_continuation(start, local_start, last, epoch).await {
+    async fn try_skip(&self, asked: Wanted, start: Offset) -> Result<(), Failure> {
+        let (remote, partition) = (&self.remote, &self.partition);
+        let (local_start, _) = ask_leader(&self.tier.env, partition, asked.leader_epoch, EARLIEST_LOCAL).await?;
+        let (last, epoch) = ask_leader(&self.tier.env, partition, asked.leader_epoch, LATEST_TIERED).await?;
+        let mut part = match self.find_continuation(start, local_start, last, epoch).await {
             Err(failure @ Failure::Damaged(_)) => {
-                let state = tiered.tier.store.get(&remote.folder.state(asked.leader_epoch, local_start)).await?;
+                let state = self.tier.store.get(&remote.folder.state(asked.leader_epoch, local_start)).await?;
                 state.and_then(|bytes| Offloaded::parse(&bytes)).ok_or(failure)?
             }
             found => found?,
@@ -55,11 +56,9 @@ impl Replicas {
         part.epochs.truncate_from_start(start);
         part.latest = part.latest.or(remote.catalog().latest(&Lineage { epochs: part.epochs.clone(), end: part.end }));
         remote.skipped_in.store(asked.leader_epoch.0, Ordering::Release);
-        tiered.on_disk(move |this| Ok(this.partition.continue_after(&asked, part, this.tier.now())?)).await
+        self.on_disk(move |this| Ok(this.partition.continue_after(&asked, part, this.tier.now())?)).await
     }
-}
 
-impl Tiered {
     /// Returns the state at the end of a segment in the leader's local log, given the leader's last stored record.
     async fn find_continuation(
         &self,

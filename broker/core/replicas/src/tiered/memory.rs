@@ -18,7 +18,7 @@ pub(super) struct MemoryFile {
 
 impl MemoryFile {
     /// Copies a chunk, unless too many are in memory.
-    pub(super) fn hold(bytes: &[u8], tier: &Tier) -> Option<Arc<dyn Descriptor>> {
+    pub(super) fn create(bytes: &[u8], tier: &Tier) -> Option<Arc<dyn Descriptor>> {
         let length = bytes.len() as u64;
         let total = &tier.memory_bytes;
         let others = total.fetch_add(length, Ordering::Relaxed);

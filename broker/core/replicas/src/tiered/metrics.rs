@@ -6,33 +6,32 @@ use std::sync::atomic::Ordering;
 
 use ottla_commit_log::Log;
 
-use super::{Failure, Tiered};
+use super::{Failure, Tier, Tiered};
 use crate::counts::RemoteCount;
 use crate::metrics::{RemoteSegments, TieredMetrics};
-use crate::replicas::Replicas;
+use crate::table::Table;
 
-impl Replicas {
+impl Tier {
     /// Returns the metrics of tiered storage, without waiting for a disk or the store.
-    pub fn tiered_metrics(&self) -> TieredMetrics {
-        let Some(tier) = &self.tier else { return TieredMetrics::default() };
+    pub(crate) fn metrics(&self, table: &Table) -> TieredMetrics {
         let mut topics = BTreeMap::new();
-        for tiered in self.all().iter().filter(|partition| partition.is_leader()).filter_map(Tiered::of) {
+        for tiered in table.all().iter().filter(|partition| partition.is_leader()).filter_map(Tiered::of) {
             tiered.add_segments(topics.entry(tiered.partition.name.topic.clone()).or_default());
         }
-        let now = tier.now().instant;
+        let now = self.now().instant;
         let idle = |busy: usize, all: usize| (1.0 - busy as f64 / all as f64).max(0.0);
-        let (loads, queued_reads) = tier.cache.lock().loads();
+        let (loads, queued_reads) = self.cache.lock().loads();
         TieredMetrics {
             queued_reads,
-            readers_idle: idle(loads, tier.config(|config| config.reads_max)),
-            copiers_idle: idle(Arc::strong_count(&tier.turns) - 1, tier.config(|config| config.copies_max)),
-            copied_bytes: tier.copying.bytes(),
-            fetched_bytes: tier.fetching.bytes(),
-            failures: tier.failures.load(Ordering::Relaxed),
+            readers_idle: idle(loads, self.config(|config| config.reads_max)),
+            copiers_idle: idle(Arc::strong_count(&self.turns) - 1, self.config(|config| config.copies_max)),
+            copied_bytes: self.copying.bytes(),
+            fetched_bytes: self.fetching.bytes(),
+            failures: self.failures.load(Ordering::Relaxed),
             topics,
-            copy_throttles: tier.copy_throttles.read(now),
-            fetch_throttles: tier.fetch_throttles.read(now),
-            reads: tier.reads.read(now),
+            copy_throttles: self.copy_throttles.read(now),
+            fetch_throttles: self.fetch_throttles.read(now),
+            reads: self.reads.read(now),
         }
     }
 }

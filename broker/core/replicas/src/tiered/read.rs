@@ -162,7 +162,7 @@ impl Tiered {
             headers.push(header);
         }
         let (file, disk) = match self.write_unnamed(name, bytes) {
-            Err(error) if error.may_be_transient() => (MemoryFile::hold(bytes, &self.tier).ok_or(error)?, None),
+            Err(error) if error.may_be_transient() => (MemoryFile::create(bytes, &self.tier).ok_or(error)?, None),
             file => (file?, Some(self.partition.disk())),
         };
         Ok(CachedChunk { file, disk, headers, positions })
@@ -172,9 +172,9 @@ impl Tiered {
     fn write_unnamed(&self, name: &str, bytes: &[u8]) -> Result<Arc<dyn Descriptor>, FileError> {
         let folder = self.remote.trashed_as.clone().unwrap_or_else(|| self.partition.name.to_string());
         let path = self.partition.directory().path.join(format!("{folder}/chunk_{name}.deleted"));
-        let file = self.tier.files.create(&path)?;
+        let file = self.tier.env.files.create(&path)?;
         let file = file.write_at(0, &[IoSlice::new(bytes)]).and_then(|()| file.descriptor());
-        self.tier.files.remove(&path)?;
+        self.tier.env.files.remove(&path)?;
         file
     }
 }

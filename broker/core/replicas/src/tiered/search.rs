@@ -77,7 +77,7 @@ impl Tiered {
     ) -> Result<ListedOffset, ErrorCode> {
         let searched = async {
             // The disk comes first, so that a segment which is offloaded meanwhile is searched twice, and not skipped.
-            let local = self.partition.search(&self.tier.disks, isolation, known, spec);
+            let local = self.partition.search(&self.tier.env.disks, isolation, known, spec);
             let (local, offloaded) = (local.get().await?, self.remote.offloaded());
             let search = match spec {
                 OffsetSpec::Time(from) => Search { from, wants_highest: false, found: None },
@@ -92,7 +92,7 @@ impl Tiered {
                 },
             ))
         };
-        let deadline = self.tier.disks.sleep(self.tier.config(|config| config.search_timeout));
+        let deadline = self.tier.env.disks.sleep(self.tier.config(|config| config.search_timeout));
         // The request's own timeout drops this future.
         let expired = OnCancel::new(|| self.count(RemoteCount::ExpiredSearches, 1));
         let found = before(deadline, searched).await.ok_or(ErrorCode::RequestTimedOut)?;
@@ -128,7 +128,7 @@ impl Tiered {
                     let is_plain = chunk.headers.iter().all(|header| header.attributes.codec() == Ok(Codec::None));
                     let work = if is_plain { Work::Serve } else { Work::Decompress };
                     let scan = move || search.scan(&chunk, &offsets, record_bytes_max);
-                    search = self.tier.disks.run_cancellable(self.partition.disk(), work, scan).await?;
+                    search = self.tier.env.disks.run_cancellable(self.partition.disk(), work, scan).await?;
                 }
             }
         }

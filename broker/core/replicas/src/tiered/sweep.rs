@@ -12,10 +12,9 @@ use std::sync::atomic::Ordering;
 use ottla_store::{StoreError, Stored};
 use ottla_vocabulary::{Duration, Offset, TopicId, TopicName};
 
-use super::holds::{KEPT, OWN_RETENTION, PURGED};
-use super::{Failure, Tier};
+use super::expiries::{KEPT, OWN_RETENTION, PURGED};
+use super::{Failure, IsPurged, Tier};
 use crate::diskless;
-use crate::replicas::Replicas;
 
 pub(super) const MARK: &str = "exists";
 const INHERITED: &str = "inherited";
@@ -23,7 +22,7 @@ const INHERITED: &str = "inherited";
 impl Tier {
     /// Writes the mark of an existing topic. Call it before writing any other object of the topic.
     pub(super) async fn mark(&self, topic: TopicId) -> Result<(), Failure> {
-        let image = self.view.image();
+        let image = self.env.view.image();
         let end = image.topics.get(topic).map(|_| image.end).ok_or(Failure::Outdated)?;
         Ok(self.put_once(format!("{}/{topic}/{MARK}", self.root), end.0.to_string().into()).await?)
     }
@@ -51,23 +50,23 @@ impl Tier {
 
     /// Notes that a topic exists. It may be deleted before any broker has marked it as inherited.
     pub(super) fn remember(&self, topic: TopicId, name: &TopicName) {
-        let image = self.view.image();
+        let image = self.env.view.image();
         if image.topics.get(topic).is_some() {
             self.topics.lock().entry(topic).or_insert_with(|| (name.clone(), image.end));
         }
     }
 
-    pub(super) async fn keep_sweeping(self: Arc<Self>, replicas: Arc<Replicas>, interval: Duration) {
+    pub(super) async fn keep_sweeping(self: Arc<Self>, is_purged: IsPurged, interval: Duration) {
         let mut absent = BTreeSet::new();
         let mut retentions = BTreeMap::new();
         loop {
-            self.disks.sleep(interval).await;
+            self.env.disks.sleep(interval).await;
             self.expire_cached();
-            if let Err(error) = self.sweep(&replicas, &mut absent, &mut retentions).await {
+            if let Err(error) = self.sweep(&is_purged, &mut absent, &mut retentions).await {
                 self.failures.fetch_add(1, Ordering::Relaxed);
                 tracing::warn!("look for deleted topics in tiered storage: {error}");
             }
-            self.store_holds();
+            self.store_expiries();
         }
     }
 
@@ -75,22 +74,22 @@ impl Tier {
     /// deleted topics from one sweep to the next.
     async fn sweep(
         &self,
-        replicas: &Replicas,
+        is_purged: &IsPurged,
         absent: &mut BTreeSet<TopicId>,
         retentions: &mut BTreeMap<TopicId, String>,
     ) -> Result<(), StoreError> {
-        let image = self.view.image();
-        let config = self.view.config();
+        let image = self.env.view.image();
+        let config = self.env.view.config();
         let absent_before = std::mem::take(absent);
-        // A hold is noted before the image that lacks its topic is published. A full store never accepts it.
-        let unstored = self.holds.lock().clone();
+        // An expiry is noted before the image that lacks its topic is published. A full store never accepts it.
+        let unstored = self.expiries.lock().clone();
         let is_absent = |id: &TopicId| {
-            image.topics.get(*id).is_none() && unstored.get(id).is_none_or(|hold| !self.is_in_force(*hold))
+            image.topics.get(*id).is_none() && unstored.get(id).is_none_or(|expiry| !self.is_ahead(*expiry))
         };
         let names = self.store.list(&self.root).await?;
         let ids: Vec<TopicId> = names.iter().filter_map(|name| name.parse().ok().map(TopicId)).collect();
         // The image of a broker that has yet to register may be old.
-        let is_registered = config.roles.broker && self.view.is_registered(&image);
+        let is_registered = config.roles.broker && self.env.view.is_registered(&image);
         let mut swept = if is_registered { self.store_retentions(&image, &ids, retentions).await } else { Ok(()) };
         let topics = self.topics.lock().clone();
         for (id, (name, existed)) in topics {
@@ -102,9 +101,9 @@ impl Tier {
         absent.extend(ids.into_iter().filter(is_absent));
         for &id in &*absent {
             // A controller may not know the brokers' trash. A broker may have missed the deletion, so it leaves the others
-            // time to store their hold.
+            // time to store their expiry.
             if config.roles.broker && absent_before.contains(&id) {
-                swept = swept.and(self.sweep_topic(id, image.end, replicas.has_purged(id)).await);
+                swept = swept.and(self.sweep_topic(id, image.end, is_purged(id)).await);
             }
         }
         let are_elsewhere = config.tiered.as_ref().is_some_and(|tiered| tiered.parcels_location.is_some());
@@ -125,19 +124,19 @@ impl Tier {
             // A broker has just written the mark, so the next sweep decides.
             None if mark.is_none() && names.iter().any(|name| name == MARK) => false,
             // Existing topics can lack a mark too: older builds write some objects without it.
-            None => self.view.is_current(self.now().instant) && self.view.image().topics.get(id).is_none(),
+            None => self.env.view.is_current(self.now().instant) && self.env.view.image().topics.get(id).is_none(),
         };
         if !is_deleted {
             return Ok(());
         }
-        if !is_purged && (self.is_held(id, &names).await? || self.hold_if_missed(id, &names).await?) {
+        if !is_purged && (self.is_kept(id, &names).await? || self.keep_if_missed(id, &names).await?) {
             return Ok(());
         }
         let inherited = self.store.get(&format!("{folder}/{INHERITED}")).await?;
         if let Some(topic) = inherited.and_then(|bytes| TopicName::new(str::from_utf8(&bytes).ok()?).ok()) {
             self.store.delete_folder(&self.plugin_folder(topic.as_str(), id)).await?;
         }
-        // The marks and holds go last, so that an interrupted sweep is repeated with the same decision.
+        // The marks and expiries go last, so that an interrupted sweep is repeated with the same decision.
         for partition in names {
             if ![MARK, INHERITED, KEPT, PURGED, OWN_RETENTION].contains(&partition.as_str()) {
                 self.store.delete_folder(&format!("{folder}/{partition}")).await?;

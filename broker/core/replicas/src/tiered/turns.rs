@@ -13,7 +13,7 @@ use ottla_waiting::Disk;
 use parking_lot::Mutex;
 
 use super::{RETRY, Tier, Tiered};
-use crate::replicas::Replicas;
+use crate::table::Table;
 
 /// One of this many turns goes to a partition that is not behind, so that its retention and its backlog advance too.
 const TURNS_PER_OTHER: u64 = 4;
@@ -28,28 +28,20 @@ struct Queue {
     workers_max: usize,
 }
 
-impl Replicas {
-    /// Starts the tasks of tiered storage, if the broker has it.
-    pub fn start_tiering(self: &Arc<Self>) {
-        let Some(tier) = self.tier.clone() else { return };
-        let interval = tier.config(|config| config.interval);
-        self.disks.runtime().spawn(Box::pin(Arc::clone(&tier).keep_sweeping(Arc::clone(self), interval)));
-        self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_queueing(tier, interval)));
-    }
-
-    async fn keep_queueing(self: Arc<Self>, tier: Arc<Tier>, interval: Duration) {
+impl Tier {
+    pub(super) async fn keep_queueing(self: Arc<Self>, table: Arc<Table>, interval: Duration) {
         let mut queues = BTreeMap::<Disk, Arc<Mutex<Queue>>>::new();
         loop {
             // Until then, the image may be from before a topic's tiering was enabled.
-            while !self.view.is_registered(&self.view.image()) {
-                self.disks.sleep(interval.min(RETRY)).await;
+            while !self.env.view.is_registered(&self.env.view.image()) {
+                self.env.disks.sleep(interval.min(RETRY)).await;
             }
             let mut by_disk = BTreeMap::<Disk, Vec<Tiered>>::new();
-            for tiered in self.all().iter().filter_map(Tiered::of) {
-                tier.remember(tiered.remote.topic, &tiered.partition.name.topic);
+            for tiered in table.all().iter().filter_map(Tiered::of) {
+                self.remember(tiered.remote.topic, &tiered.partition.name.topic);
                 by_disk.entry(tiered.partition.disk()).or_default().push(tiered);
             }
-            let copies_max = tier.config(|config| config.copies_max).min(tier.chunks_max() / tier.chunks_at_once());
+            let copies_max = self.config(|config| config.copies_max).min(self.chunks_max() / self.chunks_at_once());
             let workers_max = (copies_max / by_disk.len().max(1)).max(1);
             for (disk, partitions) in by_disk {
                 let queue = queues.entry(disk).or_default();
@@ -58,20 +50,20 @@ impl Replicas {
                 waiting.into_iter().chain(new).for_each(|one| one.enqueue(queue));
                 let missing = queue.lock().add_workers(workers_max);
                 for _ in 0..missing {
-                    self.disks.runtime().spawn(Box::pin(Arc::clone(&self).take_turns(Arc::clone(queue))));
+                    self.env.disks.runtime().spawn(Box::pin(Arc::clone(&self).take_turns(Arc::clone(queue))));
                 }
             }
-            self.disks.sleep(interval).await;
+            self.env.disks.sleep(interval).await;
         }
     }
 
     async fn take_turns(self: Arc<Self>, queue: Arc<Mutex<Queue>>) {
         let next = || queue.lock().pop();
         while let Some(tiered) = next() {
-            let _turn = Arc::clone(&tiered.tier.turns);
-            let now = tiered.tier.now();
+            let _turn = Arc::clone(&self.turns);
+            let now = self.now();
             let log_end = tiered.partition.status().log_end;
-            if tiered.take_turn(self.wall_clock.is_trusted(now).then_some(now.wall)).await {
+            if tiered.take_turn(self.env.wall_clock.is_trusted(now).then_some(now.wall)).await {
                 tiered.enqueue(&queue);
             } else {
                 *tiered.remote.paced_end.lock() = Some(log_end);

@@ -86,7 +86,7 @@ impl Tiered {
 
     /// Gives up the offloaded records that have expired or were deleted. Followers learn of retention from their leader.
     fn advance_start(&self, log: &mut Log, wall: Option<Timestamp>, is_complete: bool) -> Result<(), Failure> {
-        if !self.partition.may_remove(&self.tier.view, self.tier.now().instant) {
+        if !self.partition.may_remove(&self.tier.env.view, self.tier.now().instant) {
             return Ok(log.advance_log_start(self.remote.catalog().deleted_end(&committed(log)))?);
         }
         let (catalog, settings) = (self.remote.catalog(), self.partition.settings.load());

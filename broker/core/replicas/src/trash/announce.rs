@@ -11,8 +11,7 @@ use ottla_waiting::{BoxFuture, all};
 use ottla_wire::trash::ERASED;
 use ottla_wire::{Array, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
 
-use super::{Erased, TrashAction, WAIT_MAX};
-use crate::replicas::Replicas;
+use super::{Erased, Trash, TrashAction, WAIT_MAX};
 
 /// The time between two rounds. A broker that returns lists a purged topic for about this long.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -22,11 +21,11 @@ const PURGES_MAX: usize = 5000;
 /// A broker's registration, with the tombstones that it has applied.
 type Progress = ((NodeId, BrokerEpoch), Arc<Erased>);
 
-impl Replicas {
+impl Trash {
     /// Starts the task, unless it runs.
     pub(super) fn start_announcing(self: &Arc<Self>) {
         if !self.is_announcing.swap(true, Ordering::AcqRel) {
-            self.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_announcing()));
+            self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_announcing()));
         }
     }
 
@@ -36,7 +35,7 @@ impl Replicas {
             let calls = self.begin_round(&applied);
             applied = all(calls).await.into_iter().collect();
             self.forget_purges(&applied);
-            self.disks.sleep(INTERVAL).await;
+            self.env.disks.sleep(INTERVAL).await;
         }
     }
 
@@ -45,7 +44,7 @@ impl Replicas {
         applied: &BTreeMap<(NodeId, BrokerEpoch), Arc<Erased>>,
     ) -> Vec<BoxFuture<Progress>> {
         let due = Arc::new(self.due_tombstones());
-        let image = self.view.image();
+        let image = self.env.view.image();
         let calls = image.cluster.brokers.values().filter(|broker| !broker.fenced).map(|broker| {
             let key = (broker.id, broker.epoch);
             let known = applied.get(&key).cloned().unwrap_or_default();
@@ -72,22 +71,22 @@ impl Replicas {
 
     /// Lets old purges go once every registered broker has applied them. A fenced one may return with its copies.
     fn forget_purges(&self, applied: &BTreeMap<(NodeId, BrokerEpoch), Arc<Erased>>) {
-        let image = self.view.image();
+        let image = self.env.view.image();
         let known: Option<Vec<&Arc<Erased>>> =
             image.cluster.brokers.values().map(|broker| applied.get(&(broker.id, broker.epoch))).collect();
         let Some(known) = known.filter(|known| !known.is_empty()) else { return };
-        for trash in self.directories.iter().filter_map(|directory| directory.trash.as_ref()) {
-            trash.tombstones.lock().trim_purges(|id| known.iter().all(|erased| erased.purged.contains(id)));
+        for bin in &self.bins {
+            bin.inventory.tombstones.lock().trim_purges(|id| known.iter().all(|erased| erased.purged.contains(id)));
         }
     }
 
     /// Leaves out the topics that were evicted here, until their retention is over.
     fn due_tombstones(&self) -> Erased {
-        let now = self.disks.runtime().now();
-        let is_trusted = self.wall_clock.is_trusted(now);
+        let now = self.env.now();
+        let is_trusted = self.env.wall_clock.is_trusted(now);
         let mut due = Erased::default();
-        for trash in self.directories.iter().filter_map(|directory| directory.trash.as_ref()) {
-            let tombstones = trash.tombstones.lock();
+        for bin in &self.bins {
+            let tombstones = bin.inventory.tombstones.lock();
             for (id, tombstone) in &tombstones.by_topic {
                 if tombstone.is_purged {
                     due.purged.insert(*id);
@@ -104,11 +103,11 @@ impl Replicas {
         if news.purged.is_empty() && news.expired.is_empty() {
             return Ok(());
         }
-        if broker == self.view.identity.node_id {
-            let directories = self.ask_trash(TrashAction::Erased(Arc::new(news))).await;
+        if broker == self.env.node_id() {
+            let directories = self.ask(TrashAction::Erased(Arc::new(news))).await;
             return directories.iter().try_for_each(|one| accepted(one.code.code())).map_err(PeerError::Refused);
         }
-        let address = self.view.address_of(broker).ok_or(PeerError::Refused(ErrorCode::BrokerNotAvailable))?;
+        let address = self.env.view.address_of(broker).ok_or(PeerError::Refused(ErrorCode::BrokerNotAvailable))?;
         let request = DescribeLogDirsRequest {
             topics: Some(Array::default()),
             trash_action: ERASED,
@@ -117,7 +116,7 @@ impl Replicas {
             ..DescribeLogDirsRequest::default()
         };
         // A kept connection would fail just when a broker has returned.
-        let peers = self.peers.another();
+        let peers = self.env.peers.another();
         let answer = peers.send(&address, &request, WAIT_MAX).await?;
         let response: DescribeLogDirsResponse<'_> = answer.read()?;
         let mut codes = response.trash.iter().map(|one| one.error_code).chain([response.error_code]);

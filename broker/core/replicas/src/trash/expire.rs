@@ -10,8 +10,7 @@ use ottla_commit_log::{FileError, FileFault};
 use ottla_vocabulary::{Now, TopicId};
 use ottla_wire::describe_log_dirs_response::TrashedTopic;
 
-use super::{Note, Trash};
-use crate::replicas::Replicas;
+use super::{Bin, Inventory, Note, Trash};
 
 /// Above this use of a volume, pins and saved offsets yield too.
 const NEARLY_FULL_PERCENT: u8 = 95;
@@ -30,70 +29,72 @@ struct Candidate {
     has_strays: bool,
 }
 
-impl Replicas {
-    /// Does the work that is due in a directory's trash. Without `expires`, the wall clock is not trusted.
-    pub(crate) fn maintain_trash(self: &Arc<Self>, place: usize, expires: bool, now: Now) {
-        let directory = &self.directories[place];
-        let Some(trash) = directory.usable_trash() else { return };
-        self.warn_if_full(trash, directory.used_percent());
-        let is_idle = trash.is_empty() && trash.tombstones.lock().is_stored();
-        if !trash.tombstones.lock().by_topic.is_empty() {
+impl Trash {
+    /// Does the work that is due in a directory. Without `expires`, the wall clock is not trusted.
+    pub(crate) fn maintain(self: &Arc<Self>, place: usize, expires: bool, now: Now) {
+        let Some(bin) = self.bin(place).filter(|bin| bin.is_usable()) else { return };
+        bin.warn_if_full();
+        let is_idle = bin.inventory.is_empty() && bin.inventory.tombstones.lock().is_stored();
+        if !bin.inventory.tombstones.lock().by_topic.is_empty() {
             self.start_announcing();
         }
-        if is_idle || !trash.is_loaded.load(Ordering::Acquire) || directory.is_closed() {
+        if is_idle || !bin.is_open() {
             return;
         }
-        self.trash_readers[place].close_idle(now.instant);
+        bin.readers.close_idle(now.instant);
         // The steps fail separately, so that nothing prevents an eviction.
         let outcomes = [
-            if expires { self.expire(place, trash, now) } else { Ok(()) },
-            self.free_space(place, trash, now),
-            self.free_memory(place, trash, now),
-            self.finish_writes(place, trash),
-            trash.store_tombstones(&self.view.image()),
+            if expires { bin.expire(now) } else { Ok(()) },
+            bin.free_space(now),
+            bin.free_memory(self.bins.len() as u64, now),
+            bin.finish_writes(),
+            bin.inventory.store_tombstones(&self.env.view.image()),
         ];
-        outcomes.into_iter().filter_map(Result::err).for_each(|error| directory.on_trash_error(&error));
+        outcomes.into_iter().filter_map(Result::err).for_each(|error| bin.on_error(&error));
     }
+}
 
+impl Bin {
     /// Tells the owner before a deletion that it could not be undone.
-    fn warn_if_full(&self, trash: &Trash, used_percent: Option<u8>) {
-        let config = self.view.config();
+    fn warn_if_full(&self) {
+        let config = self.env.view.config();
         let percent_max = config.ottla.trash.used_percent_max;
-        let Some(used) = used_percent.filter(|_| config.roles.broker && 0 < config.ottla.trash.retention_ms) else {
+        if !config.roles.broker || config.ottla.trash.retention_ms <= 0 {
             return;
-        };
+        }
+        let Some(used) = self.directory.used_percent() else { return };
         if used < percent_max {
-            trash.has_warned.store(false, Ordering::Relaxed);
+            self.has_warned.store(false, Ordering::Relaxed);
         } else if percent_max < used
-            && trash.bytes.load(Ordering::Relaxed) == 0
-            && !trash.has_warned.swap(true, Ordering::Relaxed)
+            && self.inventory.bytes.load(Ordering::Relaxed) == 0
+            && !self.has_warned.swap(true, Ordering::Relaxed)
         {
             tracing::warn!(
-                directory = %trash.path.display(),
+                directory = %self.directory.path.display(),
                 "ottla.trash.disk.used.percent.max: deleted topics are kept only on volumes that are at most {percent_max}% full (got {used}%); free space or raise the limit"
             );
         }
     }
 
-    fn expire(&self, place: usize, trash: &Trash, now: Now) -> Result<(), FileError> {
-        let expired: Vec<TopicId> = trash.contents.with(|contents| {
+    fn expire(&self, now: Now) -> Result<(), FileError> {
+        let expired: Vec<TopicId> = self.inventory.contents.with(|contents| {
             let due = contents.topics.iter().filter(|(_, topic)| topic.kept_until_ms() <= now.wall.0);
             due.filter(|(_, topic)| !topic.has_strays()).map(|(id, _)| *id).collect()
         });
         for id in expired {
-            let topic = trash.name_of(id);
+            let topic = self.inventory.name_of(id);
             tracing::info!(topic, "erasing a deleted topic whose time in the trash is over");
-            self.erase(place, trash, id)?;
+            self.erase(id)?;
         }
         Ok(())
     }
 
     /// Evicts replicas. A topic's own folder is small, and its offsets are needed with the replicas of other brokers.
-    fn free_space(&self, place: usize, trash: &Trash, now: Now) -> Result<(), FileError> {
-        let Some((total, mut free)) = self.volumes.as_ref().and_then(|measure| measure(&trash.path)) else {
+    fn free_space(&self, now: Now) -> Result<(), FileError> {
+        let Some((total, mut free)) = self.env.volume(&self.directory.path) else {
             return Ok(());
         };
-        let config = self.view.config();
+        let config = self.env.view.config();
         let percent_max = config.ottla.trash.used_percent_max;
         let is_above = |percent: u8, free: u64| free < total / 100 * u64::from(100 - percent);
         let stops_producers =
@@ -102,63 +103,64 @@ impl Replicas {
         if !is_above(percent_max, free) && !is_urgent(free) {
             return Ok(());
         }
-        let candidates = trash.candidates(now);
+        let candidates = self.inventory.candidates(now);
         for topic in candidates.iter().filter(|topic| topic.has_replicas) {
             if is_urgent(free) || (is_above(percent_max, free) && !topic.is_pinned) {
-                self.report_eviction(trash, topic.id, "the volume is too full; see ottla.trash.disk.used.percent.max");
-                let replicas = trash.contents.with(|contents| trash.take_replicas(contents, topic.id));
-                self.trash_readers[place].close(topic.id);
+                self.report_eviction(topic.id, "the volume is too full; see ottla.trash.disk.used.percent.max");
+                let replicas =
+                    self.inventory.contents.with(|contents| self.inventory.take_replicas(contents, topic.id));
+                self.readers.close(topic.id);
                 for replica in replicas {
                     // Some file systems report freed space late, so another measurement would evict too much.
                     free += replica.bytes;
-                    if let Err(error) = trash.remove_note(&replica.folder) {
+                    if let Err(error) = self.inventory.remove_note(&replica.folder) {
                         // The next round tries again.
-                        trash.add_replica(&replica.folder, &replica.note);
-                        self.directories[place].on_trash_error(&error);
+                        self.inventory.add_replica(&replica.folder, &replica.note);
+                        self.on_error(&error);
                     } else {
-                        self.remove(place, replica.folder);
+                        self.directory.remove(replica.folder);
                     }
-                    trash.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);
+                    self.inventory.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);
                 }
-                trash.mark_evicted(topic.id).unwrap_or_else(|error| self.directories[place].on_trash_error(&error));
+                self.inventory.mark_evicted(topic.id).unwrap_or_else(|error| self.on_error(&error));
             }
         }
         for topic in candidates.iter().filter(|topic| is_urgent(free) && !topic.has_strays) {
-            self.report_eviction(trash, topic.id, "the volume is nearly full");
-            self.erase(place, trash, topic.id)?;
+            self.report_eviction(topic.id, "the volume is nearly full");
+            self.erase(topic.id)?;
         }
         Ok(())
     }
 
-    fn free_memory(&self, place: usize, trash: &Trash, now: Now) -> Result<(), FileError> {
-        let limit = self.view.config().ottla.memory_limit;
-        let shares = self.directories.iter().filter(|directory| directory.trash.is_some()).count() as u64;
+    /// Evicts topics until the bin is within its share of the memory, which is one of `shares`.
+    fn free_memory(&self, shares: u64, now: Now) -> Result<(), FileError> {
+        let limit = self.env.view.config().ottla.memory_limit;
         let bytes_max = limit.map_or(MEMORY_BYTES_DEFAULT, |limit| limit / 100 * MEMORY_PERCENT) / shares;
-        let is_short = || bytes_max < trash.contents.with(|contents| contents.memory_bytes);
+        let is_short = || bytes_max < self.inventory.contents.with(|contents| contents.memory_bytes);
         if !is_short() {
             return Ok(());
         }
-        for topic in trash.candidates(now).iter().take_while(|_| is_short()) {
-            self.report_eviction(trash, topic.id, "the trash has used up its share of the memory limit");
-            self.erase(place, trash, topic.id)?;
+        for topic in self.inventory.candidates(now).iter().take_while(|_| is_short()) {
+            self.report_eviction(topic.id, "the trash has used up its share of the memory limit");
+            self.erase(topic.id)?;
         }
         Ok(())
     }
 
     /// Stores the notes that could not be written at first, and syncs the empty files of coordinators.
-    fn finish_writes(&self, place: usize, trash: &Trash) -> Result<(), FileError> {
+    fn finish_writes(&self) -> Result<(), FileError> {
         let mut due: Vec<TopicId> =
-            trash.index.lock().iter().filter(|(_, new)| new.is_some()).map(|(id, _)| *id).collect();
-        trash.contents.with(|contents| {
+            self.inventory.index.lock().iter().filter(|(_, new)| new.is_some()).map(|(id, _)| *id).collect();
+        self.inventory.contents.with(|contents| {
             due.extend(contents.topics.iter().filter(|(_, topic)| topic.is_unsynced).map(|(id, _)| *id));
         });
         for id in due {
-            match trash.with_topic(id, |topic| Ok(std::mem::take(&mut topic.is_unsynced))) {
-                Ok(Some(true)) => self.files.sync_folder(&trash.folder(id))?,
+            match self.inventory.with_topic(id, |topic| Ok(std::mem::take(&mut topic.is_unsynced))) {
+                Ok(Some(true)) => self.env.files.sync_folder(&self.inventory.folder(id))?,
                 Ok(_) => {}
                 Err(error) if error.fault == FileFault::Full => {
-                    self.report_eviction(trash, id, "the volume is full");
-                    self.erase(place, trash, id)?;
+                    self.report_eviction(id, "the volume is full");
+                    self.erase(id)?;
                 }
                 Err(error) => return Err(error),
             }
@@ -167,34 +169,34 @@ impl Replicas {
     }
 
     /// Removes a topic from a directory. Its strays stay on the disk.
-    pub(super) fn erase(&self, place: usize, trash: &Trash, id: TopicId) -> Result<(), FileError> {
-        let replicas = trash.forget(id)?;
-        self.trash_readers[place].close(id);
+    pub(super) fn erase(&self, id: TopicId) -> Result<(), FileError> {
+        let replicas = self.inventory.forget(id)?;
+        self.readers.close(id);
         for replica in replicas {
             if PartitionFolder::of(&replica.folder) == PartitionFolder::Deleted {
-                self.remove(place, replica.folder);
+                self.directory.remove(replica.folder);
             }
-            trash.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);
+            self.inventory.bytes.fetch_sub(replica.bytes, Ordering::Relaxed);
         }
-        self.remove(place, trash_folder(id));
+        self.directory.remove(trash_folder(id));
         Ok(())
     }
 
     pub(super) fn record_erasure(&self, id: TopicId, topic: &str, reason: &str, author: Option<Author>) {
-        let now = self.disks.runtime().now();
+        let now = self.env.now();
         let event = Event::new(now.wall.0, Action::Purge, Kind::Topic, topic).with("id", Some(&id.to_string()), None);
-        self.view.audit.record(Event { author, ..event.with("reason", None, Some(reason)) }, now.instant);
+        self.env.view.audit.record(Event { author, ..event.with("reason", None, Some(reason)) }, now.instant);
     }
 
-    fn report_eviction(&self, trash: &Trash, id: TopicId, reason: &str) {
-        trash.evictions.fetch_add(1, Ordering::Relaxed);
-        let topic = trash.name_of(id);
+    fn report_eviction(&self, id: TopicId, reason: &str) {
+        self.inventory.evictions.fetch_add(1, Ordering::Relaxed);
+        let topic = self.inventory.name_of(id);
         self.record_erasure(id, &topic, reason, None);
-        tracing::warn!(topic, directory = %trash.path.display(), reason, "erasing a deleted topic from the trash early");
+        tracing::warn!(topic, directory = %self.directory.path.display(), reason, "erasing a deleted topic from the trash early");
     }
 }
 
-impl Trash {
+impl Inventory {
     fn candidates(&self, now: Now) -> Vec<Candidate> {
         let mut candidates: Vec<Candidate> = self.contents.with(|contents| {
             let candidates = contents.topics.iter().map(|(id, topic)| Candidate {

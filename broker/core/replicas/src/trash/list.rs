@@ -1,7 +1,6 @@
 //! Lists, pins and purges the trash for clients. Each directory answers on its own, so a hanging disk hides only its part.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use ottla_commit_log::FileError;
 use ottla_commit_log::layout::TRASH_NOTE;
@@ -12,9 +11,8 @@ use ottla_wire::describe_log_dirs_response::TrashedTopic;
 use ottla_wire::{Array, ErrorCode};
 
 use super::offsets::Saved;
-use super::{Erased, KeptTopic, Note, Trash, WAIT_MAX};
-use crate::replicas::Replicas;
-use crate::tiered::Hold;
+use super::{Bin, Erased, KeptTopic, Note, Trash, WAIT_MAX};
+use crate::tiered::Expiry;
 
 /// A request to all directories.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,13 +74,14 @@ impl ListedTopic {
     }
 }
 
-impl Replicas {
+impl Trash {
     /// Carries out an action in all directories of `log.dirs`.
-    pub fn ask_trash(self: &Arc<Self>, action: TrashAction) -> BoxFuture<Vec<ListedDirectory>> {
+    pub fn ask(&self, action: TrashAction) -> BoxFuture<Vec<ListedDirectory>> {
         let asked = self.directories.iter().filter(|directory| directory.keeps_partitions).map(move |directory| {
             let path = directory.path.display().to_string();
-            let answer =
-                before(self.disks.sleep(WAIT_MAX), Arc::clone(self).ask_directory(directory.place, action.clone()));
+            let (bin, action) = (self.bin(directory.place).cloned(), action.clone());
+            let answer = async move { bin.ok_or(ErrorCode::KafkaStorageError)?.ask(action).await };
+            let answer = before(self.env.disks.sleep(WAIT_MAX), answer);
             Box::pin(async move {
                 match answer.await.unwrap_or(Err(ErrorCode::RequestTimedOut)) {
                     Ok(topics) => ListedDirectory { path, code: ErrorCode::None, topics },
@@ -92,61 +91,58 @@ impl Replicas {
         });
         Box::pin(all(asked.collect()))
     }
+}
 
-    async fn ask_directory(self: Arc<Self>, place: usize, action: TrashAction) -> Result<Vec<ListedTopic>, ErrorCode> {
-        let directory = self.directory(place);
-        let trash = directory.usable_trash().cloned().ok_or(ErrorCode::KafkaStorageError)?;
+impl Bin {
+    async fn ask(self: Arc<Self>, action: TrashAction) -> Result<Vec<ListedTopic>, ErrorCode> {
+        if !self.is_usable() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
         if let TrashAction::Erased(erased) = &action {
-            let image = self.view.image();
+            let image = self.env.view.image();
             // This broker has yet to learn of a deletion.
             if erased.purged.iter().chain(&erased.expired).any(|id| image.topics.get(*id).is_some()) {
                 return Err(ErrorCode::RequestTimedOut);
             }
         }
         // The replicas of a topic that was just deleted may still be on their way. A cancellable job could overtake them.
-        self.disks.later(directory.disk, Work::Arrange, || ()).await;
+        self.env.disks.later(self.directory.disk, Work::Arrange, || ()).await;
         let this = Arc::clone(&self);
-        let answer = self.disks.run_cancellable(directory.disk, Work::Upkeep, move || {
-            if !trash.is_loaded.load(Ordering::Acquire) || directory.is_closed() {
+        let answer = self.env.disks.run_cancellable(self.directory.disk, Work::Upkeep, move || {
+            if !this.is_open() {
                 return Err(ErrorCode::RequestTimedOut);
             }
-            let listed = this.act_on_trash(place, &trash, &action).inspect_err(|error| directory.on_trash_error(error));
-            this.store_holds();
+            let listed = this.act(&action).inspect_err(|error| this.on_error(error));
+            this.store_expiries();
             listed.map_err(|_| ErrorCode::KafkaStorageError)?.ok_or(ErrorCode::RequestTimedOut)
         });
         answer.await
     }
 
     /// Returns `None` if the action must be repeated later.
-    fn act_on_trash(
-        &self,
-        place: usize,
-        trash: &Trash,
-        action: &TrashAction,
-    ) -> Result<Option<Vec<ListedTopic>>, FileError> {
+    fn act(&self, action: &TrashAction) -> Result<Option<Vec<ListedTopic>>, FileError> {
         let listed = match *action {
-            TrashAction::Erased(ref erased) => return Ok(self.on_erased(place, trash, erased)?.then(Vec::new)),
+            TrashAction::Erased(ref erased) => return Ok(self.on_erased(erased)?.then(Vec::new)),
             TrashAction::List => {
-                return Ok(Some(
-                    trash.contents.with(|contents| contents.topics.values().map(ListedTopic::of).collect()),
-                ));
+                let all = self.inventory.contents.with(|kept| kept.topics.values().map(ListedTopic::of).collect());
+                return Ok(Some(all));
             }
-            TrashAction::Describe(id) => trash.with_topic(id, |topic| {
-                let saved = trash.load_offsets(id, self.view.usage(Part::Partitions).charge(0))?;
+            TrashAction::Describe(id) => self.inventory.with_topic(id, |topic| {
+                let saved = self.inventory.load_offsets(id, self.env.view.usage(Part::Partitions).charge(0))?;
                 Ok(ListedTopic { offsets: Some(saved), ..ListedTopic::of(topic) })
             })?,
-            TrashAction::Pin(id, millis) => trash.with_topic(id, |topic| {
-                let pinned_until_ms = topic.pinned_until_ms.max(self.wall_ms().saturating_add(millis));
+            TrashAction::Pin(id, millis) => self.inventory.with_topic(id, |topic| {
+                let pinned_until_ms = topic.pinned_until_ms.max(self.env.now().wall.0.saturating_add(millis));
                 let note = Note::new(&TrashedTopic { pinned_until_ms, ..topic.note.read() });
-                note.store(&*self.files, &trash.folder(id).join(TRASH_NOTE))?;
+                note.store(&*self.env.files, &self.inventory.folder(id).join(TRASH_NOTE))?;
                 topic.note = note;
                 topic.pinned_until_ms = pinned_until_ms;
-                self.hold_objects(id, Hold::Extended(topic.kept_until_ms()));
+                self.note_expiry(id, Expiry::Extended(topic.kept_until_ms()));
                 Ok(ListedTopic::of(topic))
             })?,
             TrashAction::Purge(id) => {
-                let listed = trash.contents.with(|contents| contents.topics.get(&id).map(ListedTopic::of));
-                self.purge(place, trash, id)?;
+                let listed = self.inventory.contents.with(|contents| contents.topics.get(&id).map(ListedTopic::of));
+                self.purge(id)?;
                 listed
             }
         };

@@ -3,19 +3,20 @@
 
 use ottla_commit_log::FileError;
 use ottla_commit_log::layout::TRASH_OFFSETS;
+use ottla_metadata::image::Topic;
 use ottla_vocabulary::{LeaderEpoch, PartitionIndex, TopicId, TopicName};
 use ottla_waiting::Charge;
 use ottla_wire::describe_log_dirs_response::{TrashedOffset, TrashedTopic};
 
-use super::{Note, Trash};
+use super::{Inventory, Note};
 
 /// A topic that was deleted while this broker led a coordinator's partition.
 #[derive(Debug)]
 pub(super) struct Unsaved {
     pub(super) id: TopicId,
-    pub(super) name: TopicName,
+    name: TopicName,
     /// The leader epoch of that partition at the deletion.
-    pub(super) epoch: LeaderEpoch,
+    epoch: LeaderEpoch,
 }
 
 /// The offsets of a topic, loaded for a response.
@@ -26,7 +27,13 @@ pub(super) struct Saved {
     _charge: Charge,
 }
 
-impl Trash {
+impl Inventory {
+    /// Notes that a topic was deleted while this broker led a coordinator's partition in a leader epoch.
+    pub(crate) fn expect_offsets(&self, topic: &Topic, coordinator: PartitionIndex, epoch: LeaderEpoch) {
+        let unsaved = Unsaved { id: topic.id, name: topic.name.clone(), epoch };
+        self.unsaved.lock().entry(coordinator).or_default().push(unsaved);
+    }
+
     /// Returns the topics whose offsets a coordinator has yet to save, and which no other coordinator can have removed.
     pub fn unsaved(&self, coordinator: PartitionIndex, led_since: LeaderEpoch) -> Vec<(TopicId, TopicName)> {
         let unsaved = self.unsaved.lock();

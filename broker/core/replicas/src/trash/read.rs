@@ -5,7 +5,6 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use ottla_commit_log::{AbortedTransaction, Checkpointed, Log, ReadError, ReadLimits, Span};
 use ottla_config::Properties;
@@ -16,9 +15,8 @@ use ottla_vocabulary::{Duration, Instant, Offset, PartitionIndex, TopicId, Topic
 use ottla_waiting::{BoxFuture, Charge, Lock, Work, before, ranks};
 use ottla_wire::ErrorCode;
 
-use super::WAIT_MAX;
+use super::{Bin, Trash, WAIT_MAX};
 use crate::partition::{Followers, Isolation, Partition, read_code};
-use crate::replicas::Replicas;
 use crate::settings;
 use crate::tiered::{Remote, Tiered, loaded};
 
@@ -41,7 +39,7 @@ pub struct TrashedRecords {
 }
 
 /// The open logs of one directory's trash, the least recently used first. The lock is held while one is opened.
-pub(crate) struct Readers(Lock<Vec<Reader>>);
+pub(super) struct Readers(Lock<Vec<Reader>>);
 
 struct Reader {
     key: Key,
@@ -52,7 +50,7 @@ struct Reader {
 }
 
 impl Readers {
-    pub(crate) fn new() -> Readers {
+    pub(super) fn new() -> Readers {
         Readers(Lock::new(ranks::RECOVERY, Vec::new()))
     }
 
@@ -67,31 +65,26 @@ impl Readers {
     }
 }
 
-impl Replicas {
+impl Trash {
     /// Reads the replica of a deleted partition in a log directory. The result is empty if no batch follows the offset.
-    pub fn read_trash(
-        self: &Arc<Self>,
-        path: &str,
-        key: (TopicId, PartitionIndex),
-        offset: Offset,
-    ) -> BoxFuture<Result<TrashedRecords, ErrorCode>> {
-        let place = self.directories.iter().position(|directory| directory.path == Path::new(path));
-        let this = Arc::clone(self);
+    pub fn read(&self, path: &str, key: Key, offset: Offset) -> BoxFuture<Result<TrashedRecords, ErrorCode>> {
+        let bin = match self.directories.iter().find(|directory| directory.path == Path::new(path)) {
+            Some(directory) => self.bin(directory.place).cloned().ok_or(ErrorCode::KafkaStorageError),
+            None => Err(ErrorCode::LogDirNotFound),
+        };
         Box::pin(async move {
-            let read = this.read_trashed(place.ok_or(ErrorCode::LogDirNotFound)?, key, offset);
-            before(this.disks.sleep(WAIT_MAX), read).await.unwrap_or(Err(ErrorCode::RequestTimedOut))
+            let bin = bin?;
+            let read = before(bin.env.disks.sleep(WAIT_MAX), bin.read(key, offset));
+            read.await.unwrap_or(Err(ErrorCode::RequestTimedOut))
         })
     }
+}
 
-    async fn read_trashed(
-        self: &Arc<Self>,
-        place: usize,
-        key: Key,
-        offset: Offset,
-    ) -> Result<TrashedRecords, ErrorCode> {
-        let disk = self.directories[place].disk;
+impl Bin {
+    async fn read(self: &Arc<Self>, key: Key, offset: Offset) -> Result<TrashedRecords, ErrorCode> {
+        let disk = self.directory.disk;
         let this = Arc::clone(self);
-        let partition = self.disks.run_cancellable(disk, Work::Read, move || this.trash_reader(place, key)).await?;
+        let partition = self.env.disks.run_cancellable(disk, Work::Read, move || this.reader(key)).await?;
         let limits = ReadLimits { upper_bound: partition.log_end(), bytes_max: READ_BYTES, at_least_one: true };
         let mut offloaded = None;
         if partition.is_offloaded(offset) {
@@ -102,7 +95,7 @@ impl Replicas {
             let aborted: Vec<AbortedTransaction> = batches.aborted().collect();
             offloaded = Some((batches.span, aborted));
         }
-        let read = self.disks.run_cancellable(disk, Work::Read, move || {
+        let read = self.env.disks.run_cancellable(disk, Work::Read, move || {
             let found = match offloaded {
                 Some(found) => Ok(Some(found)),
                 None => partition.with_log(|log| find(log, offset, limits)).ok_or(ErrorCode::UnknownTopicId)?,
@@ -116,29 +109,30 @@ impl Replicas {
         read.await
     }
 
-    fn trash_reader(&self, place: usize, key: Key) -> Result<Arc<Partition>, ErrorCode> {
-        self.trash_readers[place].0.with(|readers| {
+    fn reader(&self, key: Key) -> Result<Arc<Partition>, ErrorCode> {
+        self.readers.0.with(|readers| {
             let partition = match readers.iter().position(|reader| reader.key == key) {
                 Some(position) => readers.remove(position).partition,
-                None => self.open_trashed(place, key)?,
+                None => self.open_log(key)?,
             };
             if OPEN_MAX <= readers.len() {
                 readers.remove(0);
             }
-            let used = self.disks.runtime().now().instant;
-            let charge = self.view.usage(Part::Partitions).charge(replica_bytes(&partition.name.topic));
+            let used = self.env.now().instant;
+            let charge = self.env.view.usage(Part::Partitions).charge(replica_bytes(&partition.name.topic));
             readers.push(Reader { key, partition: Arc::clone(&partition), used, _charge: charge });
             Ok(partition)
         })
     }
 
-    fn open_trashed(&self, place: usize, (id, index): Key) -> Result<Arc<Partition>, ErrorCode> {
-        let directory = self.directory(place);
-        let trash = directory.usable_trash().ok_or(ErrorCode::KafkaStorageError)?;
-        if !trash.is_loaded.load(Ordering::Acquire) || directory.is_closed() {
+    fn open_log(&self, (id, index): Key) -> Result<Arc<Partition>, ErrorCode> {
+        if !self.is_usable() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        if !self.is_open() {
             return Err(ErrorCode::RequestTimedOut);
         }
-        let found = trash.contents.with(|contents| {
+        let found = self.inventory.contents.with(|contents| {
             let topic = contents.topics.get(&id)?;
             let name = TopicPartition::new(TopicName::new(&topic.note.read().name).ok()?, index);
             Some((name, topic.replicas.iter().find(|replica| replica.index == index)?.clone()))
@@ -155,16 +149,17 @@ impl Replicas {
             high_watermark: end,
             ..Checkpointed::default()
         };
-        let settings = settings::of_overrides(&self.view.config(), &Properties::new(), &name.topic);
-        let now = self.disks.runtime().now();
+        let settings = settings::of_overrides(&self.env.view.config(), &Properties::new(), &name.topic);
+        let now = self.env.now();
+        let directory = Arc::clone(&self.directory);
         let folder = directory.path.join(&replica.folder);
-        let opened = Log::open(Arc::clone(&self.files), folder, Arc::clone(&settings.log), checkpointed, now);
+        let opened = Log::open(Arc::clone(&self.env.files), folder, Arc::clone(&settings.log), checkpointed, now);
         let (log, _) = opened.map_err(|error| read_code(&error.into(), &name))?;
         if log.log_end() < end || start < log.partition_start() {
             tracing::error!(partition = %name, "a replica in the trash has lost records since its deletion");
             return Err(ErrorCode::CorruptMessage);
         }
-        let followers = Followers::new(self.view.identity.node_id, Described::default(), now.instant);
+        let followers = Followers::new(self.env.node_id(), Described::default(), now.instant);
         let remote = self.tier.as_ref().map(|tier| Remote::new(tier, id, index, Some(replica.folder.clone())));
         let partition = Arc::new(Partition::new(name, directory, settings, Arc::default(), followers, remote));
         partition.open(log);

@@ -13,9 +13,8 @@ use ottla_metadata::Image;
 use ottla_vocabulary::TopicId;
 use ottla_waiting::Charge;
 
-use super::Trash;
-use crate::replicas::Replicas;
-use crate::tiered::Hold;
+use super::{Bin, Inventory, Trash};
+use crate::tiered::Expiry;
 
 /// Each line has a topic id, a time, and whether the topic was purged. Kafka ignores the file.
 const FILE: &str = ".ottla_erased";
@@ -97,7 +96,7 @@ impl Tombstones {
     }
 }
 
-impl Trash {
+impl Inventory {
     /// Adds a tombstone, which the next maintenance stores. Never blocks.
     pub(super) fn add_tombstone(&self, id: TopicId, tombstone: Tombstone) {
         let mut tombstones = self.tombstones.lock();
@@ -158,42 +157,43 @@ impl Trash {
     }
 }
 
-impl Replicas {
-    /// Erases a topic from a directory and from the store, if the directory's trash has it.
-    pub(super) fn purge(&self, place: usize, trash: &Trash, id: TopicId) -> Result<(), FileError> {
-        if !trash.contains(id) {
-            return Ok(());
-        }
-        let topic = trash.name_of(id);
-        tracing::info!(topic, directory = %trash.path.display(), "erasing a deleted topic that was purged");
-        let image = self.view.image();
-        trash.add_tombstone(id, Tombstone { is_purged: true, at_ms: self.wall_ms() });
-        // The tombstone completes a purge after a crash, but a full disk has room for it only afterwards.
-        let stored = trash.store_tombstones(&image);
-        stored.unwrap_or_else(|error| self.directories[place].on_trash_error(&error));
-        self.hold_objects(id, Hold::Released);
-        self.erase(place, trash, id)?;
-        self.erase_strays(place, trash, |stray| *stray == id)?;
-        trash.store_tombstones(&image)
-    }
-
+impl Trash {
     /// Returns whether any directory, even a failed one, remembers the purge of a topic.
     pub(crate) fn has_purged(&self, id: TopicId) -> bool {
-        let mut trashes = self.directories.iter().filter_map(|directory| directory.trash.as_ref());
-        trashes.any(|trash| trash.tombstones.lock().by_topic.get(&id).is_some_and(|one| one.is_purged))
+        self.bins.iter().any(|bin| bin.inventory.tombstones.lock().by_topic.get(&id).is_some_and(|one| one.is_purged))
+    }
+}
+
+impl Bin {
+    /// Erases a topic from a directory and from the store, if the directory's trash has it.
+    pub(super) fn purge(&self, id: TopicId) -> Result<(), FileError> {
+        if !self.inventory.contains(id) {
+            return Ok(());
+        }
+        let topic = self.inventory.name_of(id);
+        tracing::info!(topic, directory = %self.directory.path.display(), "erasing a deleted topic that was purged");
+        let image = self.env.view.image();
+        self.inventory.add_tombstone(id, Tombstone { is_purged: true, at_ms: self.env.now().wall.0 });
+        // The tombstone completes a purge after a crash, but a full disk has room for it only afterwards.
+        let stored = self.inventory.store_tombstones(&image);
+        stored.unwrap_or_else(|error| self.on_error(&error));
+        self.note_expiry(id, Expiry::Purged);
+        self.erase(id)?;
+        self.erase_strays(|stray| *stray == id)?;
+        self.inventory.store_tombstones(&image)
     }
 
     /// Releases the objects of all purged topics again, because an earlier process may not have reached the store.
-    pub(super) fn release_purged(&self, trash: &Trash) {
-        let tombstones = trash.tombstones.lock().by_topic.clone();
+    pub(super) fn release_purged(&self) {
+        let tombstones = self.inventory.tombstones.lock().by_topic.clone();
         for (id, _) in tombstones.into_iter().filter(|(_, one)| one.is_purged) {
-            self.hold_objects(id, Hold::Released);
+            self.note_expiry(id, Expiry::Purged);
         }
-        self.store_holds();
+        self.store_expiries();
     }
 
     /// Applies a broker's tombstones to a directory. Returns false if a pin still keeps a stray.
-    pub(super) fn on_erased(&self, place: usize, trash: &Trash, erased: &Erased) -> Result<bool, FileError> {
+    pub(super) fn on_erased(&self, erased: &Erased) -> Result<bool, FileError> {
         let mut recorded = BTreeSet::new();
         // Without an authorizer, the sender may be any client. So each erasure is recorded before it begins.
         let mut record = |id: TopicId, topic: &str| {
@@ -202,48 +202,49 @@ impl Replicas {
                 self.record_erasure(id, topic, reason, erased.author.clone());
             }
         };
-        for &id in erased.purged.iter().filter(|id| trash.contains(**id)) {
-            record(id, &trash.name_of(id));
-            self.purge(place, trash, id)?;
+        for &id in erased.purged.iter().filter(|id| self.inventory.contains(**id)) {
+            record(id, &self.inventory.name_of(id));
+            self.purge(id)?;
         }
         let mut pinned = Vec::new();
         for &id in &erased.expired {
             // All other copies expire by this broker's own clock.
-            match trash.with_topic(id, |topic| Ok(topic.is_stray.then_some(topic.pinned_until_ms)))?.flatten() {
-                Some(until) if self.wall_ms() < until => pinned.push(id),
+            match self.inventory.with_topic(id, |topic| Ok(topic.is_stray.then_some(topic.pinned_until_ms)))?.flatten()
+            {
+                Some(until) if self.env.now().wall.0 < until => pinned.push(id),
                 Some(_) => {
-                    record(id, &trash.name_of(id));
-                    self.erase(place, trash, id)?;
+                    record(id, &self.inventory.name_of(id));
+                    self.erase(id)?;
                 }
                 None => {}
             }
         }
         let is_due = |id: &TopicId| (erased.purged.contains(id) || erased.expired.contains(id)) && !pinned.contains(id);
-        for (id, folder) in trash.strays()?.into_iter().filter(|(id, _)| is_due(id)) {
+        for (id, folder) in self.inventory.strays()?.into_iter().filter(|(id, _)| is_due(id)) {
             // The name ends in `-<partition>.<hex digits>-stray`.
             record(id, folder.rsplitn(3, '-').nth(2).unwrap_or_default());
         }
-        self.erase_strays(place, trash, is_due)?;
+        self.erase_strays(is_due)?;
         Ok(pinned.is_empty())
     }
 
     /// Removes the stray folders of some topics, also if the trash has never listed them.
-    fn erase_strays(&self, place: usize, trash: &Trash, is_due: impl Fn(&TopicId) -> bool) -> Result<(), FileError> {
-        let mut strays = trash.strays()?;
+    fn erase_strays(&self, is_due: impl Fn(&TopicId) -> bool) -> Result<(), FileError> {
+        let mut strays = self.inventory.strays()?;
         for (_, stray) in strays.extract_if(.., |(id, _)| is_due(id)) {
-            let path = trash.path.join(&stray);
-            if self.files.facts(&path)?.is_none() {
+            let path = self.directory.path.join(&stray);
+            if self.env.files.facts(&path)?.is_none() {
                 continue;
             }
             tracing::info!(directory = %path.display(), "erasing a stray folder of a deleted topic");
             // A half-removed stray may have lost its topic id. Under this name, the next start removes the rest.
-            let folder = trash_folder(TopicId(self.unique()));
-            trash.remove_note(&stray)?;
-            self.files.rename(&path, &trash.path.join(&folder))?;
-            self.files.sync_folder(&trash.path)?;
-            self.remove(place, folder);
+            let folder = trash_folder(TopicId(self.env.entropy.uuid()));
+            self.inventory.remove_note(&stray)?;
+            self.env.files.rename(&path, &self.directory.path.join(&folder))?;
+            self.env.files.sync_folder(&self.directory.path)?;
+            self.directory.remove(folder);
         }
-        *trash.strays.lock() = Some(strays);
+        *self.inventory.strays.lock() = Some(strays);
         Ok(())
     }
 }

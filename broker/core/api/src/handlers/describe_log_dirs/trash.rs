@@ -29,7 +29,7 @@ pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Describe
         return refuse(context, ErrorCode::ClusterAuthorizationFailed).map(now);
     }
     let id = TopicId(request.trash_topic_id);
-    let replicas = &apis.node.replicas;
+    let trash = &apis.node.replicas.trash;
     let action = match request.trash_action {
         LIST => TrashAction::List,
         DESCRIBE => TrashAction::Describe(id),
@@ -45,7 +45,7 @@ pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Describe
         }
         READ => {
             let key = (id, PartitionIndex(request.trash_partition));
-            let read = replicas.read_trash(&request.trash_log_dir, key, Offset(request.trash_offset));
+            let read = trash.read(&request.trash_log_dir, key, Offset(request.trash_offset));
             let node = Arc::clone(&apis.node);
             return Ok(apis.answer_later(context, read, move |context, read| {
                 if read.is_ok() && context.view.config.ottla.audit.records_access {
@@ -56,18 +56,18 @@ pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Describe
         }
         _ => return refuse(context, ErrorCode::InvalidRequest).map(now),
     };
-    Ok(apis.answer_later(context, replicas.ask_trash(action), answer_listed))
+    Ok(apis.answer_later(context, trash.ask(action), answer_listed))
 }
 
 /// Records the purge before it begins, so that a client cannot avoid the event by closing its connection.
 async fn purge(node: Arc<Node>, id: TopicId, event: Event) -> Vec<ListedDirectory> {
-    let listed = node.replicas.ask_trash(TrashAction::Describe(id)).await;
+    let listed = node.replicas.trash.ask(TrashAction::Describe(id)).await;
     let name = match name_in(&listed, id) {
         Some(name) => Some(name),
         None if listed.iter().all(|directory| directory.code == ErrorCode::None) => return listed,
         // A description also reads the saved offsets, which may be the cause of the error.
         None if listed.iter().all(|directory| directory.code != ErrorCode::RequestTimedOut) => {
-            name_in(&node.replicas.ask_trash(TrashAction::List).await, id)
+            name_in(&node.replicas.trash.ask(TrashAction::List).await, id)
         }
         None => None,
     };
@@ -76,7 +76,7 @@ async fn purge(node: Arc<Node>, id: TopicId, event: Event) -> Vec<ListedDirector
         None => Event { name: id.to_string(), ..event }.with("outcome", None, Some("unknown")),
     };
     node.view().audit.record(event, node.runtime().now().instant);
-    node.replicas.ask_trash(TrashAction::Purge(id)).await
+    node.replicas.trash.ask(TrashAction::Purge(id)).await
 }
 
 /// Records a read under the topic's name. The response does not wait for the other directories.
@@ -84,7 +84,7 @@ fn record_read(node: Arc<Node>, context: &Context<'_>, id: TopicId) {
     let Some(event) = context.first_access(Action::Read, Resource::Topic(&id.to_string())) else { return };
     let runtime = Arc::clone(node.runtime());
     runtime.spawn(Box::pin(async move {
-        let listed = node.replicas.ask_trash(TrashAction::List).await;
+        let listed = node.replicas.trash.ask(TrashAction::List).await;
         let name = name_in(&listed, id).unwrap_or_else(|| id.to_string());
         let event = Event { name, ..event }.with("id", Some(&id.to_string()), None);
         node.view().audit.record(event, node.runtime().now().instant);

@@ -10,12 +10,12 @@ use ottla_commit_log::{FileError, Log, Recovery};
 use ottla_vocabulary::{Offset, TopicPartition};
 use ottla_waiting::{Disk, Work};
 
-use super::Replicas;
+use super::Folders;
 use crate::partition::{Partition, Phase};
 
 /// The logs found at startup, kept until the broker has registered.
 #[derive(Debug)]
-pub(super) struct Held {
+pub(super) struct Survivors {
     /// The partitions whose logs were found at startup.
     found: BTreeSet<TopicPartition>,
     /// The partitions whose logs may have had records in a damaged journal.
@@ -24,36 +24,36 @@ pub(super) struct Held {
     marks: Vec<(Disk, PathBuf)>,
 }
 
-impl Held {
-    pub(super) fn new(found: BTreeSet<TopicPartition>) -> Held {
-        Held { found, damaged: BTreeSet::new(), marks: Vec::new() }
+impl Survivors {
+    pub(super) fn new(found: BTreeSet<TopicPartition>) -> Survivors {
+        Survivors { found, damaged: BTreeSet::new(), marks: Vec::new() }
     }
 }
 
-impl Replicas {
+impl Folders {
     /// Returns the partitions whose logs this broker still has, or may have in a directory that it could not open. Returns
-    /// `None` after [`Replicas::on_registered`].
-    pub fn held(&self) -> Option<BTreeSet<TopicPartition>> {
-        let mut held = self.held.with(|held| held.as_ref().map(|held| held.found.clone()))?;
-        if self.opened_directories().count() < self.directories.len() {
-            let image = self.view.image();
-            for (topic, index, _) in image.topics.partitions().filter(|(_, _, one)| one.replicas.contains(&self.own)) {
-                if !self.get(topic.id, index).is_ok_and(|partition| partition.status().phase == Phase::Open) {
-                    held.insert(TopicPartition::new(topic.name.clone(), index));
+    /// `None` after [`Folders::on_registered`].
+    pub fn surviving(&self) -> Option<BTreeSet<TopicPartition>> {
+        let mut logs = self.survivors.with(|logs| Some(logs.as_ref()?.found.clone()))?;
+        if self.directories.iter().any(|directory| directory.id.is_none()) {
+            let (image, own) = (self.env.view.image(), self.env.node_id());
+            for (topic, index, _) in image.topics.partitions().filter(|(_, _, one)| one.replicas.contains(&own)) {
+                if !self.table.get((topic.id, index)).is_some_and(|partition| partition.status().phase == Phase::Open) {
+                    logs.insert(TopicPartition::new(topic.name.clone(), index));
                 }
             }
         }
-        Some(held)
+        Some(logs)
     }
 
-    /// Returns the partitions whose logs may have had records in a damaged journal, until [`Replicas::on_registered`].
+    /// Returns the partitions whose logs may have had records in a damaged journal, until [`Folders::on_registered`].
     pub fn damaged(&self) -> BTreeSet<TopicPartition> {
-        self.held.with(|held| held.as_ref().map(|held| held.damaged.clone())).unwrap_or_default()
+        self.survivors.with(|logs| Some(logs.as_ref()?.damaged.clone())).unwrap_or_default()
     }
 
     /// Returns the partitions whose logs are open, and have records. An empty log can end above 0.
     pub fn with_records(&self) -> BTreeSet<TopicPartition> {
-        let filled = self.all().into_iter().filter(|partition| {
+        let filled = self.table.all().into_iter().filter(|partition| {
             let status = partition.status();
             status.local_start < status.log_end
         });
@@ -62,17 +62,17 @@ impl Replicas {
 
     /// Drops the list, which would be outdated in a later registration, and the marks of the losses that it has reported.
     pub fn on_registered(self: &Arc<Self>) {
-        for (disk, mark) in self.held.with(Option::take).into_iter().flat_map(|held| held.marks) {
+        for (disk, mark) in self.survivors.with(Option::take).into_iter().flat_map(|survivors| survivors.marks) {
             let this = Arc::clone(self);
             // A mark that stays only makes a later start report the same loss again.
-            self.disks.queue(disk, Work::Arrange, move || drop(this.files.remove(&mark)));
+            self.env.disks.queue(disk, Work::Arrange, move || drop(this.env.files.remove(&mark)));
         }
     }
 
     /// Marks a log that was created before the registration. If this process ends first, the next one finds the folder.
     pub(super) fn on_created(&self, partition: &Partition, log: &Log) -> Result<(), FileError> {
-        if self.held.with(|held| held.is_some()) {
-            self.files.create(&log.folder().join(UNREPORTED))?;
+        if self.survivors.with(|survivors| survivors.is_some()) {
+            self.env.files.create(&log.folder().join(UNREPORTED))?;
             self.note_unreported(partition, log);
         }
         Ok(())
@@ -81,16 +81,16 @@ impl Replicas {
     /// Leaves a log out of the list if it was found without any of its records. A damaged journal costs only the latest
     /// records, so such a log stays listed: it may still be far ahead of the other replicas.
     pub(super) fn on_recovered(&self, partition: &Partition, log: &Log, recovery: Recovery) -> Result<(), FileError> {
-        let is_marked = || self.files.facts(&log.folder().join(UNREPORTED)).map(|mark| mark.is_some());
+        let is_marked = || self.env.files.facts(&log.folder().join(UNREPORTED)).map(|mark| mark.is_some());
         let has_lost_all = recovery.lost_synced && log.log_start() == log.log_end();
         if has_lost_all || (log.log_end() == Offset::ZERO && is_marked()?) {
             self.note_unreported(partition, log);
         }
         if recovery.is_journal_damaged {
-            self.held.with(|held| {
-                if let Some(held) = held {
-                    held.damaged.insert(partition.name.clone());
-                    held.marks.push((partition.disk(), log.folder().join(DAMAGED)));
+            self.survivors.with(|survivors| {
+                if let Some(survivors) = survivors {
+                    survivors.damaged.insert(partition.name.clone());
+                    survivors.marks.push((partition.disk(), log.folder().join(DAMAGED)));
                 }
             });
         }
@@ -99,10 +99,10 @@ impl Replicas {
 
     fn note_unreported(&self, partition: &Partition, log: &Log) {
         let mark = (partition.disk(), log.folder().join(UNREPORTED));
-        self.held.with(|held| {
-            if let Some(held) = held {
-                held.found.remove(&partition.name);
-                held.marks.push(mark);
+        self.survivors.with(|survivors| {
+            if let Some(survivors) = survivors {
+                survivors.found.remove(&partition.name);
+                survivors.marks.push(mark);
             }
         });
     }

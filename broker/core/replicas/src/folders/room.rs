@@ -1,10 +1,10 @@
-//! Finds room for new replicas: measures how full the log directories are, and chooses among them.
+//! Finds room for new replicas among the log directories.
 
 use std::sync::atomic::Ordering;
 
 use ottla_config::BrokerConfig;
 
-use super::Replicas;
+use super::Folders;
 use crate::directory::Directory;
 
 /// The usages above which a directory is a worse choice than any below. They are the planner's limits for a move and
@@ -13,21 +13,13 @@ const FULL_PERCENTS: [u8; 2] = [80, 90];
 /// A full directory is avoided only in favor of one that is emptier by this many points, as the controller does for brokers.
 const EMPTIER_PERCENT_MIN: u8 = 5;
 
-impl Replicas {
+impl Folders {
     /// Returns how full the emptiest directory is that takes new replicas, if that can be measured.
     pub fn used_percent(&self) -> Option<u8> {
-        let config = self.view.config();
+        let config = self.env.view.config();
         let kept = self.directories.iter().filter(|directory| directory.keeps_partitions);
         let open = kept.filter(|directory| self.objections(directory, &config) == [false; 3]);
         open.filter_map(|directory| directory.used_percent()).min()
-    }
-
-    /// Measures how full the volume of a directory is. May block on the disk.
-    pub(crate) fn measure_use(&self, place: usize) {
-        let directory = &self.directories[place];
-        let volume = self.volumes.as_ref().and_then(|measure| measure(&directory.path));
-        let used = volume.and_then(|(total, free)| total.saturating_sub(free).saturating_mul(100).checked_div(total));
-        directory.used_percent.store(used.and_then(|used| i8::try_from(used).ok()).unwrap_or(-1), Ordering::Relaxed);
     }
 
     /// Returns the best directory for a new replica. Among those with room it is, as in Kafka, the one with the fewest
@@ -48,7 +40,7 @@ impl Replicas {
 
     /// Returns whether a directory has failed, is cordoned, and has been emptied.
     fn objections(&self, directory: &Directory, config: &BrokerConfig) -> [bool; 3] {
-        let is_emptied = config.ottla.emptied.has_directory(self.own, &directory.path);
+        let is_emptied = config.ottla.emptied.has_directory(self.env.node_id(), &directory.path);
         [directory.failure().is_some(), directory.is_cordoned(config), is_emptied]
     }
 }

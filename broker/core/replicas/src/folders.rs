@@ -1,22 +1,46 @@
-//! The folders of local replicas: opening, creating and deleting logs, and setting strays aside. This runs on disk
-//! threads.
+//! The folders of local replicas: choosing their directories, opening, creating and deleting logs, and setting strays
+//! aside. Files are touched only on disk threads.
+
+mod room;
+mod survivors;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_commit_log::layout::{PARTITION_METADATA, PartitionFolder, stray_folder};
-use ottla_commit_log::{FileError, Files, FoundLog, Log, LogDirectory};
+use ottla_commit_log::{FileError, Files, FoundLog, Log, LogDirectory, past_incarnations};
+use ottla_config::BrokerConfig;
 use ottla_controller::metadata_partition;
 use ottla_metadata::Image;
-use ottla_vocabulary::{TopicId, TopicPartition};
-use ottla_waiting::{Team, Work};
+use ottla_vocabulary::{TopicId, TopicPartition, Uuid};
+use ottla_waiting::{Lock, Team, Work, ranks};
 
-use super::{FoundFolders, Replicas};
-use crate::directory::FoundDirectory;
+use self::survivors::Survivors;
+use crate::directory::{Directories, Directory, FoundDirectory};
+use crate::env::Env;
 use crate::partition::{Partition, Phase};
+use crate::table::Table;
+
+/// The directories in which each partition was found at startup, with the topic id if the folder records one.
+type FoundFolders = BTreeMap<TopicPartition, Vec<(usize, Option<TopicId>)>>;
+
+/// Knows which folders a broker found at startup, and which logs it has lost.
+pub struct Folders {
+    env: Arc<Env>,
+    directories: Directories,
+    table: Arc<Table>,
+    /// Set until all partitions that existed before startup have been placed.
+    found: Lock<Option<FoundFolders>>,
+    /// Set until the broker has registered.
+    survivors: Lock<Option<Survivors>>,
+    /// The requested directories of replicas that do not exist yet.
+    preferred: Lock<BTreeMap<TopicPartition, usize>>,
+    /// A log was found to have lost synced records.
+    has_lost: AtomicBool,
+}
 
 /// A partition's log after its folder was looked for.
 enum Located {
@@ -25,10 +49,53 @@ enum Located {
     Created(Box<Log>),
 }
 
-impl Replicas {
-    pub(super) fn queue_open(self: &Arc<Self>, partition: &Arc<Partition>, topic: TopicId) {
+impl Folders {
+    pub(crate) fn new(env: &Arc<Env>, directories: &Directories, table: &Arc<Table>, found: FoundFolders) -> Arc<Self> {
+        Arc::new(Folders {
+            env: Arc::clone(env),
+            directories: Arc::clone(directories),
+            table: Arc::clone(table),
+            survivors: Lock::new(ranks::TABLE, Some(Survivors::new(found.keys().cloned().collect()))),
+            found: Lock::new(ranks::TABLE, Some(found)),
+            preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
+            has_lost: AtomicBool::new(false),
+        })
+    }
+
+    /// Sets the directory for a replica that is created later. The controller's assignment takes precedence.
+    pub(crate) fn prefer(&self, name: TopicPartition, place: usize) {
+        self.preferred.with(|preferred| preferred.insert(name, place));
+    }
+
+    /// Chooses the directory of a new replica: the one that [has its folder](Folders::choose_copy), else the one that the
+    /// controller assigned, else the [best one](Folders::roomiest).
+    ///
+    /// A replica that existed before startup and was not found is assumed to be in a directory that could not be
+    /// opened, if there is one. Anywhere else it would start empty.
+    pub(crate) fn choose(
+        &self,
+        config: &BrokerConfig,
+        name: &TopicPartition,
+        topic: TopicId,
+        wanted: Option<Uuid>,
+    ) -> usize {
+        let (found, is_new) = self.found.with(|found| match found {
+            Some(found) => (found.remove(name).unwrap_or_default(), false),
+            None => (Vec::new(), true),
+        });
+        let is_wanted = |one: &Arc<Directory>| one.keeps_partitions && one.id.is_some() && one.id == wanted;
+        let wanted = self.directories.iter().position(is_wanted);
+        let ours = found.iter().filter(|(_, id)| id.is_none_or(|id| id == topic)).map(|(place, _)| *place);
+        let here = self.choose_copy(name, &ours.collect::<Vec<_>>(), wanted);
+        let unopened = || self.directories.iter().position(|directory| directory.id.is_none()).filter(|_| !is_new);
+        let preferred = self.preferred.with(|preferred| preferred.remove(name));
+        here.or(wanted).or(preferred).or_else(unopened).unwrap_or_else(|| self.roomiest(config))
+    }
+
+    /// Opens or creates the log of a partition on a thread of its disk.
+    pub(crate) fn queue_open(self: &Arc<Self>, partition: &Arc<Partition>, topic: TopicId) {
         let (this, partition) = (Arc::clone(self), Arc::clone(partition));
-        self.disks.queue(partition.disk(), Work::Arrange, move || this.open(partition, topic));
+        self.env.disks.queue(partition.disk(), Work::Arrange, move || this.open(partition, topic));
     }
 
     fn open(self: Arc<Self>, partition: Arc<Partition>, topic: TopicId) {
@@ -38,7 +105,7 @@ impl Replicas {
         let directory = Arc::clone(&partition.directory());
         match directory.files.with(|files| files.as_mut().map(|files| self.locate(files, &partition, topic))) {
             Some(Ok(Located::Found(log))) => {
-                let team = || Team::new(&self.disks, directory.disk, self.view.config().log.recovery_threads);
+                let team = || Team::new(&self.env.disks, directory.disk, self.env.view.config().log.recovery_threads);
                 directory.recovery.get_or_init(team).queue(Box::new(move || self.recover(&partition, log)));
             }
             // Installed even if the partition was deleted meanwhile, so that the deletion finds the log.
@@ -56,7 +123,7 @@ impl Replicas {
                 let change = left.wrapping_sub(std::mem::replace(&mut counted, left));
                 partition.directory().unscanned_segments.fetch_add(change as u64, Ordering::Relaxed);
             };
-            let opened = log.open_reporting(settings, self.disks.runtime().now(), &mut report);
+            let opened = log.open_reporting(settings, self.env.now(), &mut report);
             report(0);
             let (log, recovery) = opened?;
             if recovery.may_have_lost() {
@@ -79,21 +146,21 @@ impl Replicas {
         topic: TopicId,
     ) -> Result<Located, FileError> {
         let name = &partition.name;
-        let is_there = self.files.facts(&directory.path().join(name.to_string()))?.is_some();
+        let is_there = self.env.files.facts(&directory.path().join(name.to_string()))?.is_some();
         if is_there && directory.has_found(name, topic) {
             directory.adopt(name, topic)?;
             return Ok(Located::Found(directory.found_log(name)));
         }
-        if self.found.with(|found| found.is_some()) && directory.had_records(name) {
+        if self.is_starting() && directory.had_records(name) {
             directory.forget_incarnations();
             self.note_loss(name);
         }
         // A creation that failed halfway is retried every second, and must not leave a stray folder each time.
         if is_there && !directory.remove_unused(name, topic)? {
-            self.set_aside(directory.path(), name)?;
+            set_aside(&self.env, directory.path(), name)?;
         }
         let settings = Arc::clone(&partition.settings.load().log);
-        let log = directory.create_log(name, topic, settings, self.disks.runtime().now())?;
+        let log = directory.create_log(name, topic, settings, self.env.now())?;
         self.on_created(partition, &log)?;
         Ok(Located::Created(Box::new(log)))
     }
@@ -110,14 +177,20 @@ impl Replicas {
         self.forget_incarnations();
     }
 
+    /// Removes the record of earlier processes from all directories. A completely failed disk keeps its record, which
+    /// is harmless because all directories must agree.
+    pub fn forget_incarnations(&self) {
+        for directory in self.directories.iter().filter(|directory| directory.id.is_some()) {
+            let (files, path) = (self.env.files.clone(), directory.path.clone());
+            self.env.disks.queue(directory.disk, Work::Arrange, move || {
+                let _refused = past_incarnations::forget(&*files, &path);
+            });
+        }
+    }
+
     /// Returns the assigned directory if it has a folder of the partition, or else the first of `places`, which has the
     /// newest folder. A choice among several makes the last stop count as unclean.
-    pub(super) fn choose_copy(
-        &self,
-        partition: &TopicPartition,
-        places: &[usize],
-        assigned: Option<usize>,
-    ) -> Option<usize> {
+    fn choose_copy(&self, partition: &TopicPartition, places: &[usize], assigned: Option<usize>) -> Option<usize> {
         if assigned.is_some_and(|assigned| places.contains(&assigned)) {
             return assigned;
         }
@@ -135,18 +208,9 @@ impl Replicas {
         self.has_lost.load(Ordering::Acquire)
     }
 
-    /// Renames the folder of an unknown topic as a stray instead of deleting it, because an administrator may still
-    /// want the data. Returns the new name.
-    pub(crate) fn set_aside(&self, directory: &Path, partition: &TopicPartition) -> Result<String, FileError> {
-        let folder = directory.join(partition.to_string());
-        let name = stray_folder(partition, self.entropy.uuid());
-        let stray = directory.join(&name);
-        tracing::warn!(from = %folder.display(), to = %stray.display(), "renaming a folder that belongs to no known replica of this broker");
-        self.files.rename(&folder, &stray).map(|()| name)
-    }
-
-    pub(super) fn delete_files(self: &Arc<Self>, partition: &Partition, topic: TopicId) {
-        let (log, unique) = (partition.close(), self.entropy.uuid());
+    /// Closes a partition, and queues the removal of its folder. Blocks on the disk.
+    pub(crate) fn delete(&self, partition: &Partition, topic: TopicId) {
+        let (log, unique) = (partition.close(), self.env.entropy.uuid());
         let directory = partition.directory();
         let deleted = directory.files.with(|files| {
             let files = files.as_mut()?;
@@ -158,7 +222,7 @@ impl Replicas {
             deleted.transpose()
         });
         match deleted {
-            Some(Ok(folder)) => self.queue_removal(directory.place, folder),
+            Some(Ok(folder)) => directory.queue_removal(&self.env, folder),
             Some(Err(error)) => {
                 tracing::error!(partition = %partition.name, "delete the partition: {error}");
                 partition.directory().health.on_refusal(&error);
@@ -167,14 +231,8 @@ impl Replicas {
         }
     }
 
-    /// Queues the removal of a folder that was renamed for deletion.
-    pub(crate) fn queue_removal(self: &Arc<Self>, place: usize, folder: String) {
-        let this = Arc::clone(self);
-        self.disks.queue(self.directories[place].disk, Work::Upkeep, move || this.remove(place, folder));
-    }
-
     /// Returns the folders found at startup whose topics an image lacks, each with its directory.
-    pub(crate) fn found_of_absent_topics(&self, image: &Image) -> BTreeMap<TopicId, Vec<(usize, TopicPartition)>> {
+    pub(crate) fn of_absent_topics(&self, image: &Image) -> BTreeMap<TopicId, Vec<(usize, TopicPartition)>> {
         let mut absent = BTreeMap::<TopicId, Vec<_>>::new();
         self.found.with(|found| {
             for (name, folders) in found.iter().flatten() {
@@ -188,17 +246,20 @@ impl Replicas {
         absent
     }
 
-    /// Sets aside the folders of unknown partitions, and loads the trash. Partitions that appear after this are new.
-    pub fn set_strays_aside(self: &Arc<Self>) {
-        self.found.with(|found| *found = None);
-        for place in self.opened_directories().filter(|place| self.directories[*place].keeps_partitions) {
-            let this = Arc::clone(self);
-            self.disks.queue(self.directories[place].disk, Work::Arrange, move || this.set_strays_aside_in(place));
-        }
+    /// Returns whether some folders that were found at startup may still belong to partitions that are not placed yet.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.found.with(|found| found.is_some())
     }
 
-    fn set_strays_aside_in(self: &Arc<Self>, place: usize) {
-        let ours = self.of_directory(place);
+    /// Makes all later partitions count as new.
+    pub(crate) fn end_startup(&self) {
+        self.found.with(|found| *found = None);
+    }
+
+    /// Sets aside the folders of unknown partitions in a directory. Returns the deleted and stray folders that it had at
+    /// startup.
+    pub(crate) fn set_strays_aside(&self, place: usize) -> Vec<String> {
+        let ours = self.table.of_directory(place);
         let ours: BTreeSet<&TopicPartition> = ours.iter().map(|one| &one.name).collect();
         let directory = &self.directories[place];
         let (found, deleted) = directory.files.with(|files| {
@@ -212,18 +273,28 @@ impl Replicas {
             (found, deleted.map(|(name, _)| name.clone()).collect::<Vec<_>>())
         });
         for partition in found.iter().filter(|partition| !ours.contains(partition)) {
-            let is_there = matches!(self.files.facts(&directory.path.join(partition.to_string())), Ok(Some(_)));
-            if is_there && let Err(error) = self.set_aside(&directory.path, partition) {
+            let is_there = matches!(self.env.files.facts(&directory.path.join(partition.to_string())), Ok(Some(_)));
+            if is_there && let Err(error) = set_aside(&self.env, &directory.path, partition) {
                 tracing::error!("set a stray partition aside: {error}");
             }
         }
-        self.load_trash(place, deleted);
+        deleted
     }
+}
+
+/// Renames the folder of an unknown topic as a stray instead of deleting it, because an administrator may still want the
+/// data. Returns the new name.
+pub(crate) fn set_aside(env: &Env, directory: &Path, partition: &TopicPartition) -> Result<String, FileError> {
+    let folder = directory.join(partition.to_string());
+    let name = stray_folder(partition, env.entropy.uuid());
+    let stray = directory.join(&name);
+    tracing::warn!(from = %folder.display(), to = %stray.display(), "renaming a folder that belongs to no known replica of this broker");
+    env.files.rename(&folder, &stray).map(|()| name)
 }
 
 /// Lists the folders of each partition in the directories of `log.dirs`, except strays. They are sorted by the time
 /// of their `partition.metadata`, the newest first.
-pub(super) fn found_folders(files: &dyn Files, directories: &[FoundDirectory]) -> FoundFolders {
+pub(crate) fn found_folders(files: &dyn Files, directories: &[FoundDirectory]) -> FoundFolders {
     let mut found = FoundFolders::new();
     for (place, directory) in directories.iter().enumerate().filter(|(_, directory)| directory.keeps_partitions) {
         let partitions =
