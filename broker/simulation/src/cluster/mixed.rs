@@ -2,14 +2,14 @@
 //! them during the faults of nodes and store. Tombstones, markers and producers expire within seconds.
 //!
 //! Clients know only their responses. The checks also see the disks: a `witness` adds each committed batch to a
-//! `journal`, which must agree with what the `producer`s were told. The `reader` compares replicas with the journal's
+//! `chronicle`, which must agree with what the `producer`s were told. The `reader` compares replicas with the chronicle's
 //! model, `policy` says what the settings allow to disappear, and `progress` says what must.
 //! Some runs also check the audit `trail`, and end with their topics in the `trash` and a `purge`.
 
 mod changes;
 mod producer;
 
-mod journal;
+mod chronicle;
 mod policy;
 mod witness;
 
@@ -148,10 +148,10 @@ impl Mixed {
     }
 
     fn count_meetings(&mut self, witness: &mut Witness) {
-        if self.store.as_ref().is_some_and(|faulty| witness.journal.has_any(&faulty.store.bucket().downloaded)) {
-            witness.journal.features.insert(Feature::Diskless);
+        if self.store.as_ref().is_some_and(|faulty| witness.chronicle.has_any(&faulty.store.bucket().downloaded)) {
+            witness.chronicle.features.insert(Feature::Diskless);
         }
-        self.tally.meetings.on_partition(&witness.journal.features);
+        self.tally.meetings.on_partition(&witness.chronicle.features);
     }
 
     fn any_broker(&mut self) -> usize {

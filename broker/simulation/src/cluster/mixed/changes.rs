@@ -167,7 +167,7 @@ impl Mixed {
         let Some((leader, _)) = Ledger::leader_of(cluster, asked, TOPICS[topic], 0) else { return Ok(()) };
         let witness = &mut cluster.agreement.witnesses[topic];
         let count = self.random.below(40) as i64;
-        let offset = Offset(witness.journal.start.0 + count).min(witness.journal.end());
+        let offset = Offset(witness.chronicle.start.0 + count).min(witness.chronicle.end());
         witness.deletion_requested = witness.deletion_requested.max(offset);
         let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: offset.0 }].into();
         let topics = vec![DeleteRecordsTopic { name: TOPICS[topic].into(), partitions }].into();

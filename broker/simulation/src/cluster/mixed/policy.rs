@@ -10,7 +10,7 @@ use ottla_metadata::Image;
 use ottla_metadata::image::Resource;
 use ottla_vocabulary::{Duration, Instant, Offset, Timestamp};
 
-use super::journal::Entry;
+use super::chronicle::Entry;
 use super::{Feature, SEGMENT_BYTES};
 
 /// How long a broker may take to apply the image that it has published.

@@ -1,5 +1,5 @@
 //! An idempotent or transactional producer. It pipelines up to five batches, and after an error or a lost connection it
-//! resends all that are not acknowledged. It reports to the journal, but never reads from it.
+//! resends all that are not acknowledged. It reports to the chronicle, but never reads from it.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -13,7 +13,7 @@ use ottla_wire::{
     InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse, Records,
 };
 
-use super::journal::{BatchId, Commit, Journal, id_of};
+use super::chronicle::{BatchId, Chronicle, Commit, id_of};
 use super::{SEGMENT_BYTES, TOPICS};
 use crate::broken;
 use crate::cluster::transactions::TRANSACTIONS;
@@ -217,7 +217,7 @@ impl Producer {
             Call::Produce(header, batch) => {
                 let age_ms = cluster.now().instant.since(self.planned).as_millis() as i64;
                 let built = Timestamp(cluster.now().wall.0 - age_ms);
-                self.journal(cluster).on_sent(header, built);
+                self.chronicle(cluster).on_sent(header, built);
                 let data = PartitionProduceData { index: 0, records: Some(Records::Bytes(batch)) };
                 let topic = TopicProduceData { name, partition_data: vec![data].into(), ..Default::default() };
                 let request =
@@ -227,7 +227,7 @@ impl Producer {
             }
             Call::End { commits } => {
                 if *commits {
-                    self.journal(cluster).on_commit(&self.transaction, Commit::Requested);
+                    self.chronicle(cluster).on_commit(&self.transaction, Commit::Requested);
                 }
                 let transactional_id = transactional_id.unwrap_or_default();
                 let request = EndTxnRequest { transactional_id, producer_id, producer_epoch, committed: *commits };
@@ -256,7 +256,7 @@ impl Producer {
                 let reported =
                     response.responses.iter().next().and_then(|topic| topic.partition_responses.iter().next());
                 if let Some(written) = reported.as_ref().filter(|one| one.error_code == 0) {
-                    self.journal(cluster).on_acknowledged(id_of(header), Offset(written.base_offset));
+                    self.chronicle(cluster).on_acknowledged(id_of(header), Offset(written.base_offset));
                 }
                 reported.map(|one| one.error_code)
             }
@@ -264,7 +264,7 @@ impl Producer {
                 let response: EndTxnResponse = cluster.read(bytes, version)?;
                 if response.error_code == 0 {
                     if *commits {
-                        self.journal(cluster).on_commit(&self.transaction, Commit::Acknowledged);
+                        self.chronicle(cluster).on_commit(&self.transaction, Commit::Acknowledged);
                     }
                     if self.bumps_epoch {
                         self.next = (response.producer_id, response.producer_epoch, 0);
@@ -285,7 +285,7 @@ impl Producer {
         match (code, &self.calls[0]) {
             _ if code.is_retriable() || code == ErrorCode::ConcurrentTransactions => return Ok(()),
             (ErrorCode::OutOfOrderSequenceNumber, Call::Produce(header, _)) => {
-                let checked = self.journal(cluster).on_out_of_order(id_of(header));
+                let checked = self.chronicle(cluster).on_out_of_order(id_of(header));
                 checked.map_err(|violation| Violation(format!("{topic}: {}", violation.0)))?;
             }
             // Its transaction has timed out.
@@ -302,7 +302,7 @@ impl Producer {
         Ok(())
     }
 
-    fn journal<'c>(&self, cluster: &'c mut Cluster) -> &'c mut Journal {
-        &mut cluster.agreement.witnesses[self.topic].journal
+    fn chronicle<'c>(&self, cluster: &'c mut Cluster) -> &'c mut Chronicle {
+        &mut cluster.agreement.witnesses[self.topic].chronicle
     }
 }

@@ -33,7 +33,7 @@ impl Mixed {
         let filler = |topic| Producer::idempotent(topic, self.brokers.clone(), self.random.fork()).filler();
         self.producers = (0..TOPICS.len()).map(filler).collect();
         self.await_replicas(cluster, Mixed::backlog)?;
-        cluster.agreement.witnesses.iter().try_for_each(|witness| witness.journal.audit())?;
+        cluster.agreement.witnesses.iter().try_for_each(|witness| witness.chronicle.audit())?;
         self.expire_despite_store(cluster)
     }
 
@@ -43,7 +43,7 @@ impl Mixed {
         cluster: &mut Cluster,
         backlog: impl Fn(&mut Mixed, &mut Cluster, usize, usize, Offset) -> Kept<Backlog>,
     ) -> Kept {
-        let ends: Vec<Offset> = cluster.agreement.witnesses.iter().map(|witness| witness.journal.end()).collect();
+        let ends: Vec<Offset> = cluster.agreement.witnesses.iter().map(|witness| witness.chronicle.end()).collect();
         let until = cluster.now().instant + DONE_WITHIN;
         tracing::info!(ms = cluster.now().instant.as_millis(), ?ends, "audit");
         for (topic, end) in ends.into_iter().enumerate() {
@@ -162,7 +162,7 @@ fn policy(cluster: &Cluster, topic: usize) -> Policy {
 /// merges old segments with young ones. A timestamp in the future keeps its record and all later ones.
 fn expires(cluster: &Cluster, topic: usize) -> bool {
     let policy = policy(cluster, topic);
-    let entries = &cluster.agreement.witnesses[topic].journal.entries;
+    let entries = &cluster.agreement.witnesses[topic].chronicle.entries;
     let is_past = entries.iter().all(|entry| entry.header.max_timestamp <= cluster.now().wall);
     !policy.compacts && (policy.retention_bytes.is_some() || (policy.retention_ms.is_some() && is_past))
 }
@@ -171,8 +171,8 @@ fn expires(cluster: &Cluster, topic: usize) -> bool {
 fn retention_backlog(cluster: &Cluster, topic: usize, place: usize, end: Offset, expires: bool) -> Backlog {
     let witness = &cluster.agreement.witnesses[topic];
     let Some(replica) = witness.replicas.get(&place) else { return Some("is not open".to_owned()) };
-    if replica.last_stable <= end || witness.journal.has_open_transaction() {
-        return Some(format!("stays at the last stable offset {} of {}", replica.last_stable, witness.journal.end()));
+    if replica.last_stable <= end || witness.chronicle.has_open_transaction() {
+        return Some(format!("stays at the last stable offset {} of {}", replica.last_stable, witness.chronicle.end()));
     }
     let start = if expires { end } else { witness.deletion_acknowledged };
     if replica.start < start {

@@ -45,7 +45,7 @@ impl Mixed {
             }
         }
         if reading.view.records.range(..local_start).next().is_some() {
-            witness.journal.features.insert(Feature::Tiering);
+            witness.chronicle.features.insert(Feature::Tiering);
         }
         Ok(served)
     }
@@ -104,8 +104,8 @@ pub(super) fn check(witness: &mut Witness, place: usize, reading: &Reading) -> R
     let mut model = View { range: range.clone(), ..witness.model_for(place).view(range.start) };
     // A replica that lags can lack a value that its leader has replaced by a later one.
     model.records.extend(witness.shown_early(range.end));
-    let journal = &mut witness.journal;
-    let copy = View { range: range.start..journal.end(), records: reading.view.records.clone() };
+    let chronicle = &mut witness.chronicle;
+    let copy = View { range: range.start..chronicle.end(), records: reading.view.records.clone() };
     model.range.start = witness.policies.end_of(|policy| policy.compacts).clamp(range.start, range.end);
     model.check(&copy, Law::Records)?;
     model.range.start = range.start;
@@ -114,16 +114,17 @@ pub(super) fn check(witness: &mut Witness, place: usize, reading: &Reading) -> R
     let last: BTreeMap<_, _> = model.records.iter().map(|(offset, record)| (&record.key, offset)).collect();
     for (offset, record) in model.records.range(range.clone()).filter(|(offset, _)| !copy.records.contains_key(offset))
     {
-        journal.features.insert(if last[&record.key] == offset {
+        chronicle.features.insert(if last[&record.key] == offset {
             Feature::TombstoneExpiry
         } else {
             Feature::Compaction
         });
-        journal.features.extend(witness.policies.is_compacted_by_default(*offset).then_some(Feature::Defaults));
+        chronicle.features.extend(witness.policies.is_compacted_by_default(*offset).then_some(Feature::Defaults));
     }
-    let mut markers = journal.entries.iter().map(|entry| entry.header).filter(|header| header.attributes.is_control());
+    let mut markers =
+        chronicle.entries.iter().map(|entry| entry.header).filter(|header| header.attributes.is_control());
     if markers.any(|marker| range.contains(&marker.base_offset) && !reading.markers.contains(&marker.base_offset)) {
-        journal.features.insert(Feature::MarkerExpiry);
+        chronicle.features.insert(Feature::MarkerExpiry);
     }
     Ok(())
 }

@@ -15,7 +15,7 @@ use ottla_wire::delete_topics_request::DeleteTopicState;
 use ottla_wire::trash::{DESCRIBE, READ};
 use ottla_wire::{DeleteTopicsRequest, DescribeLogDirsRequest, DescribeLogDirsResponse};
 
-use super::journal::Journal;
+use super::chronicle::Chronicle;
 use super::reader::{Reading, check};
 use super::trail::last_settings;
 use super::{Mixed, TOPICS};
@@ -112,29 +112,29 @@ impl Mixed {
 }
 
 fn compare(cluster: &mut Cluster, topic: usize, plan: &Plan, copy: &Replica) -> Kept {
-    // The copies differ beyond the committed batches, so each continues a journal of its own.
-    let mut journal = cluster.agreement.witnesses[topic].journal.clone();
-    let view = salvage(cluster, plan, copy, &mut journal)?;
-    if view.range.end != journal.end() {
-        broken!("the copy ends at {}, and the model at {}", view.range.end, journal.end());
+    // The copies differ beyond the committed batches, so each continues a chronicle of its own.
+    let mut chronicle = cluster.agreement.witnesses[topic].chronicle.clone();
+    let view = salvage(cluster, plan, copy, &mut chronicle)?;
+    if view.range.end != chronicle.end() {
+        broken!("the copy ends at {}, and the model at {}", view.range.end, chronicle.end());
     }
     let open = plan.verdict.losses.iter().filter_map(|loss| match loss {
         Loss::OpenTransaction { first_offset, .. } => Some(Offset(*first_offset)),
         _ => None,
     });
-    journal.abandon_transactions(view.range.start, &Vec::from_iter(open))?;
-    journal.audit()?;
+    chronicle.abandon_transactions(view.range.start, &Vec::from_iter(open))?;
+    chronicle.audit()?;
     let node = copy.broker.0 as usize;
     let witness = &mut cluster.agreement.witnesses[topic];
-    witness.check_start(view.range.start.min(witness.journal.end()), node)?;
-    let committed = std::mem::replace(&mut witness.journal, journal);
+    witness.check_start(view.range.start.min(witness.chronicle.end()), node)?;
+    let committed = std::mem::replace(&mut witness.chronicle, chronicle);
     let checked = check(witness, node - 1, &Reading { view, markers: BTreeSet::new() });
-    witness.journal = committed;
+    witness.chronicle = committed;
     checked.map_err(|difference| Violation(difference.to_string()))
 }
 
-/// Returns the records that a restore imports. Adds the copy's last batches to the journal.
-fn salvage(cluster: &mut Cluster, plan: &Plan, copy: &Replica, journal: &mut Journal) -> Kept<View> {
+/// Returns the records that a restore imports. Adds the copy's last batches to the chronicle.
+fn salvage(cluster: &mut Cluster, plan: &Plan, copy: &Replica, chronicle: &mut Chronicle) -> Kept<View> {
     let mut salvage = Salvage::new(copy, Offset::ZERO);
     let start = salvage.position();
     let mut imports = Vec::new();
@@ -149,8 +149,8 @@ fn salvage(cluster: &mut Cluster, plan: &Plan, copy: &Replica, journal: &mut Jou
         let bytes = ask(cluster, copy.broker.0 as usize - 1, &request)?;
         let response = decode(cluster, &bytes)?;
         for batch in batches(&response.trash_records).map_while(Result::ok) {
-            if batch.header().base_offset == journal.end() {
-                journal.on_committed(&batch)?;
+            if batch.header().base_offset == chronicle.end() {
+                chronicle.on_committed(&batch)?;
             }
         }
         imports.extend(salvage.on_response(&response).map_err(|error| Violation(error.to_string()))?);

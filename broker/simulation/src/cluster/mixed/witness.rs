@@ -13,21 +13,21 @@ use ottla_vocabulary::{LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::Runtime;
 
 use super::Feature;
-use super::journal::{Journal, is_commit};
+use super::chronicle::{Chronicle, is_commit};
 use super::policy::{Extent, Policies, Policy};
 use crate::broken;
 use crate::cluster::copy;
 use crate::cluster::member::Member;
 use crate::model::{Kept, Violation};
 
-/// A replica's batches beyond the journal, by base offset.
+/// A replica's batches beyond the chronicle, by base offset.
 type Tail = BTreeMap<Offset, Vec<u8>>;
 
 pub(in crate::cluster) struct Witness {
     topic: &'static str,
     /// The newest image that has the topic. Brokers go on serving a deleted topic until they learn of the deletion.
     pub(super) image: Option<Arc<Image>>,
-    pub(super) journal: Journal,
+    pub(super) chronicle: Chronicle,
     pub(super) policies: Policies,
     /// The highest offset in any DeleteRecords request.
     pub(super) deletion_requested: Offset,
@@ -66,7 +66,7 @@ impl Witness {
         Witness {
             topic,
             image: None,
-            journal: Journal::default(),
+            chronicle: Chronicle::default(),
             policies: Policies::default(),
             deletion_requested: Offset::ZERO,
             deletion_acknowledged: Offset::ZERO,
@@ -91,25 +91,25 @@ impl Witness {
             return Ok(());
         };
         if self.adding.iter().any(|node| partition.isr.contains(node)) {
-            self.journal.features.insert(Feature::BrokerMove);
+            self.chronicle.features.insert(Feature::BrokerMove);
         }
         self.adding = partition.adding.to_vec();
         for (place, member) in members.iter().enumerate() {
             if image.cluster.broker(NodeId(member.id)).is_some() {
-                self.journal.wall_ms = self.journal.wall_ms.max(Runtime::now(&member.runtime).wall.0);
+                self.chronicle.wall_ms = self.chronicle.wall_ms.max(Runtime::now(&member.runtime).wall.0);
             }
             if self.observe(place, member, &image).is_none()
                 && let Some(mut replica) = self.replicas.remove(&place)
             {
-                replica.read_tail(member, name, self.journal.end());
+                replica.read_tail(member, name, self.chronicle.end());
                 self.closed_tails.insert(place, replica.tail);
             }
         }
         let named = |violation: Violation| Violation(format!("{name}: {}", violation.0));
         self.commit().map_err(named)?;
         let tails = self.replicas.values().map(|replica| replica.tail.values().map(|bytes| bytes.len() as u64).sum());
-        let bytes = self.journal.bytes() + tails.max().unwrap_or(0);
-        let extent = Extent { wall: Timestamp(self.journal.wall_ms), end: self.journal.end(), bytes };
+        let bytes = self.chronicle.bytes() + tails.max().unwrap_or(0);
+        let extent = Extent { wall: Timestamp(self.chronicle.wall_ms), end: self.chronicle.end(), bytes };
         let now = Runtime::now(&members[0].runtime).instant;
         let current = self.known.values().find(|(end, _)| *end == image.end);
         let newest = current.map_or_else(|| Policy::of(&image, name), |(_, policy)| *policy);
@@ -121,7 +121,7 @@ impl Witness {
     /// Returns the model for a replica. A producer snapshot does not say which markers are still uncommitted, so a log that
     /// was reopened shows their transactions early, as in Kafka. The coordinator has decided those for good.
     pub(super) fn model_for(&self, place: usize) -> History {
-        let mut model = self.journal.model.clone();
+        let mut model = self.chronicle.model.clone();
         let tail = self.replicas.get(&place).into_iter().flat_map(|replica| replica.tail.values());
         for marker in
             tail.flat_map(|bytes| BatchView::parse(bytes)).filter(|batch| batch.header().attributes.is_control())
@@ -163,12 +163,12 @@ impl Witness {
             replica.tail.extend(tail.into_iter().filter(|(base, _)| *base < now.high_watermark));
         }
         if now.is_leader && now.leader_epoch == replica.epoch && now.producers < replica.producers {
-            self.journal.features.insert(Feature::ProducerExpiry);
+            self.chronicle.features.insert(Feature::ProducerExpiry);
         }
         if (replica.end, replica.epoch) != (now.log_end, now.leader_epoch) {
-            let folder = replica.read_tail(member, self.topic, self.journal.end());
+            let folder = replica.read_tail(member, self.topic, self.chronicle.end());
             if replica.folder.replace(folder.clone()).is_some_and(|before| before != folder) {
-                self.journal.features.insert(Feature::DirectoryMove);
+                self.chronicle.features.insert(Feature::DirectoryMove);
             }
         }
         replica.start = now.log_start;
@@ -180,32 +180,32 @@ impl Witness {
         Some(())
     }
 
-    /// Moves the batches below any high watermark into the journal.
+    /// Moves the batches below any high watermark into the chronicle.
     fn commit(&mut self) -> Kept {
         for (place, replica) in &mut self.replicas {
-            while self.journal.end() < replica.high_watermark {
-                let Some(bytes) = replica.tail.get(&self.journal.end()) else {
-                    broken!("node {} has committed offset {} without a batch", place + 1, self.journal.end());
+            while self.chronicle.end() < replica.high_watermark {
+                let Some(bytes) = replica.tail.get(&self.chronicle.end()) else {
+                    broken!("node {} has committed offset {} without a batch", place + 1, self.chronicle.end());
                 };
-                self.journal.on_committed(&BatchView::parse(bytes).expect("the batch was parsed before"))?;
+                self.chronicle.on_committed(&BatchView::parse(bytes).expect("the batch was parsed before"))?;
             }
-            replica.tail.retain(|base, _| self.journal.end() <= *base);
+            replica.tail.retain(|base, _| self.chronicle.end() <= *base);
         }
         Ok(())
     }
 
     /// Checks that there is a reason for the loss of each record that a log start has passed.
     pub(super) fn check_start(&mut self, start: Offset, node: usize) -> Kept {
-        if start <= self.journal.start {
+        if start <= self.chronicle.start {
             return Ok(());
         }
         tracing::info!(start = start.0, node, "the log start advances");
-        let records = self.journal.model.view(Offset::ZERO).records;
+        let records = self.chronicle.model.view(Offset::ZERO).records;
         let last: BTreeMap<_, _> = records.iter().map(|(offset, record)| (&record.key, (*offset, record))).collect();
         let live: BTreeSet<Offset> =
             last.values().filter(|(_, record)| record.value.is_some()).map(|last| last.0).collect();
         let compacted_end = self.policies.end_of(|policy| policy.compacts);
-        let Journal { entries, features, start: before, .. } = &mut self.journal;
+        let Chronicle { entries, features, start: before, .. } = &mut self.chronicle;
         for offset in (before.0..start.0).map(Offset) {
             let entry = &entries[entries.partition_point(|entry| entry.header.next_offset() <= offset)];
             let timestamp =
@@ -228,7 +228,7 @@ impl Witness {
                 );
             }
         }
-        self.journal.start = start;
+        self.chronicle.start = start;
         Ok(())
     }
 }

@@ -48,7 +48,7 @@ struct Sent {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Journal {
+pub(super) struct Chronicle {
     pub(super) entries: Vec<Entry>,
     pub(super) model: History,
     /// The highest log start of any replica.
@@ -72,7 +72,7 @@ pub(super) fn is_commit(marker: &BatchView<'_>) -> bool {
     records.any(|record| ControlRecordType::of(&record) == Some(ControlRecordType::Commit))
 }
 
-impl Journal {
+impl Chronicle {
     pub(super) fn end(&self) -> Offset {
         self.entries.last().map_or(Offset::ZERO, |last| last.header.next_offset())
     }
