@@ -76,6 +76,7 @@ struct Bin {
 pub struct Inventory {
     files: Arc<dyn Files>,
     path: PathBuf,
+    past_incarnations: PastIncarnations,
     /// All topics, also those whose notes are unread. A new one has its note here until that is stored.
     index: Mutex<BTreeMap<TopicId, Option<Note>>>,
     /// The topics whose offsets each coordinator has yet to save.
@@ -127,15 +128,13 @@ struct KeptReplica {
 impl Trash {
     pub(crate) fn new(env: &Arc<Env>, directories: &Directories, tier: Option<&Arc<Tier>>) -> Arc<Trash> {
         let with_trash = || directories.iter().filter_map(|directory| Some((directory, directory.trash.as_ref()?)));
-        let past =
-            |directory: &Directory| directory.files.with(|files| Some(files.as_ref()?.past_incarnations().clone()));
         let bins = with_trash().map(|(directory, inventory)| Bin {
             env: Arc::clone(env),
             tier: tier.cloned(),
             directory: Arc::clone(directory),
             inventory: Arc::clone(inventory),
             readers: Readers::new(),
-            past_incarnations: with_trash().filter_map(|(directory, _)| past(directory)).collect(),
+            past_incarnations: with_trash().map(|(_, other)| other.past_incarnations.clone()).collect(),
             has_warned: AtomicBool::new(false),
         });
         Arc::new(Trash {
@@ -188,6 +187,7 @@ impl Inventory {
         Inventory {
             files: Arc::clone(directory.files()),
             path: directory.path().to_owned(),
+            past_incarnations: directory.past_incarnations().clone(),
             index: Mutex::new(ids.map(|id| (id, None)).collect()),
             unsaved: Mutex::default(),
             tombstones: Mutex::new(Tombstones::new(usage.charge(0))),
