@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use ottla_archive::cut::WINDOW_MS;
-use ottla_archive::journal::Journal;
+use ottla_archive::excerpt::Excerpt;
 use ottla_archive::manifest::{Log, Manifest, Topics};
 use ottla_client::admin::members::PartitionName;
 use ottla_client::relay::Relay;
@@ -20,7 +20,8 @@ use crate::copy::{Copier, Round};
 use crate::lease::Lease;
 use crate::store::{Archive, Store};
 use crate::{
-    Cluster, Outcome, PARALLEL, Progress, contents, journal, marker, metadata, now, parallelism, shown, some_of, tail,
+    Cluster, Outcome, PARALLEL, Progress, consumer_offsets, contents, marker, metadata, now, parallelism, shown,
+    some_of, tail,
 };
 
 /// Twice the default timeout of a transaction.
@@ -49,10 +50,10 @@ struct Draft {
     /// The offsets topic, if it can be read.
     offsets_topic: Topics,
     /// The offsets from which it is read.
-    journal_starts: Offsets,
-    /// See [`Journal::completed`].
+    excerpt_starts: Offsets,
+    /// See [`Excerpt::completed`].
     completed: BTreeSet<i64>,
-    /// Set if the journals may end a transaction that has records outside the last round.
+    /// Set if the excerpts may end a transaction that has records outside the last round.
     may_lack_records: bool,
     settled: Offsets,
     decided: Offsets,
@@ -140,7 +141,7 @@ async fn take(admin: &mut Admin, lease: &Lease<'_>, copier: &Copier<'_>, options
 
 /// Runs the last round. Returns the partitions that may no longer have had the state of the backup's time.
 async fn complete(draft: &mut Draft, lease: &Lease<'_>, copier: &Copier<'_>) -> Result<Vec<PartitionName>> {
-    let mut overtaken = read_journals(draft, copier).await?;
+    let mut overtaken = read_excerpts(draft, copier).await?;
     let Draft { manifest, settled, decided, tail_ends, round, .. } = draft;
     let altered = copier.copy(std::mem::take(&mut manifest.topics), round).await?;
     manifest.topics = lease.topics.borrow().clone();
@@ -158,7 +159,7 @@ async fn complete(draft: &mut Draft, lease: &Lease<'_>, copier: &Copier<'_>) -> 
     if draft.offsets_topic.is_empty() && !manifest.groups.is_empty() {
         manifest.warnings.push(format!(
             "the user may not read the topic {}, so exactly-once applications may repeat records after a restore",
-            journal::TOPIC
+            consumer_offsets::TOPIC
         ));
     }
     overtaken.extend(Box::pin(copy_tails(draft, lease, copier)).await?);
@@ -189,26 +190,26 @@ async fn copy_tails(draft: &mut Draft, lease: &Lease<'_>, copier: &Copier<'_>) -
     Ok(incomplete.take())
 }
 
-/// Adds the journals to the manifest. Returns the partitions whose journal may be incomplete.
-async fn read_journals(draft: &mut Draft, copier: &Copier<'_>) -> Result<Vec<PartitionName>> {
-    let journals = RefCell::new(Vec::new());
+/// Adds the excerpts to the manifest. Returns the partitions whose excerpt may be incomplete.
+async fn read_excerpts(draft: &mut Draft, copier: &Copier<'_>) -> Result<Vec<PartitionName>> {
+    let excerpts = RefCell::new(Vec::new());
     let incomplete = RefCell::new(Vec::new());
     let work = async |relay: &mut Relay, name: PartitionName| {
-        let mut journal =
-            Journal { settled: draft.settled[&name].0, decided: draft.decided[&name].0, ..Journal::default() };
+        let mut excerpt =
+            Excerpt { settled: draft.settled[&name].0, decided: draft.decided[&name].0, ..Excerpt::default() };
         let mut source = copier.source(relay, &name, &draft.offsets_topic[&name.0]);
-        let offsets = draft.journal_starts[&name].0..draft.round.ends[&name].0;
-        let is_whole = journal::read(&mut source, offsets, &draft.completed, &mut journal).await;
+        let offsets = draft.excerpt_starts[&name].0..draft.round.ends[&name].0;
+        let is_whole = consumer_offsets::read(&mut source, offsets, &draft.completed, &mut excerpt).await;
         if !is_whole.with_context(|| format!("cannot read {}-{}", name.0, name.1))? {
             incomplete.borrow_mut().push(name);
         }
-        journals.borrow_mut().extend((!journal.entries.is_empty()).then_some(journal));
+        excerpts.borrow_mut().extend((!excerpt.entries.is_empty()).then_some(excerpt));
         Ok(())
     };
     copier.cluster.for_each(PARALLEL, logs(&draft.offsets_topic).map(|(name, _)| name), work).await?;
     if !draft.may_lack_records {
-        draft.manifest.journals = journals.take();
-    } else if !journals.take().is_empty() {
+        draft.manifest.excerpts = excerpts.take();
+    } else if !excerpts.take().is_empty() {
         draft.manifest.warnings.push(
             "partitions were created or transactions stayed open during the backup, so exactly-once applications may repeat \
              records after a restore"
@@ -233,10 +234,10 @@ async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<Draft> {
     let metadata = Box::pin(metadata::read(admin, &mut warnings)).await?;
     let hidden = Box::pin(metadata::hidden_topics(admin)).await?;
     let mut topics = metadata::topics(admin).await?;
-    let offsets_topic = Box::pin(journal::topic(admin)).await?;
+    let offsets_topic = Box::pin(consumer_offsets::topic(admin)).await?;
     // Starts come before the offsets, because Kafka Streams deletes records as soon as it has committed them.
     let mut starts = edges(admin, &topics, Edge::Beginning, Isolation::ReadCommitted).await?;
-    let journal_starts = edges(admin, &offsets_topic, Edge::End, Isolation::ReadCommitted).await?;
+    let excerpt_starts = edges(admin, &offsets_topic, Edge::End, Isolation::ReadCommitted).await?;
     // Offsets come before the ends, so the backup has all that a group had read, and all that it had written by then.
     let groups = Box::pin(metadata::groups(admin)).await?;
     let mut settled = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
@@ -248,14 +249,14 @@ async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<Draft> {
     for (name, stable) in &open {
         settled.entry(name.clone()).and_modify(|end| *end = Offset::min(*end, *stable));
     }
-    let journal_decided = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
-    let completed = Box::pin(journal::completed_producers(admin)).await;
+    let excerpt_decided = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
+    let completed = Box::pin(consumer_offsets::completed_producers(admin)).await;
     let mut decided = edges(admin, &topics, Edge::End, Isolation::ReadUncommitted).await?;
-    decided.extend(journal_decided);
+    decided.extend(excerpt_decided);
     let time = now();
     // Every transaction that ended in time becomes readable in all partitions, even behind another one.
     sleep(Duration::from_millis(WINDOW_MS.unsigned_abs())).await;
-    let journal_ends = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
+    let excerpt_ends = edges(admin, &offsets_topic, Edge::End, Isolation::ReadUncommitted).await?;
     let has_new_partitions = Box::pin(metadata::has_new_partitions(admin, &topics)).await?;
     open.extend(await_transactions(admin, &topics, wait).await?);
     let may_lack_records = has_new_partitions || !open.is_empty();
@@ -271,16 +272,16 @@ async fn fix_time(admin: &mut Admin, wait: Duration) -> Result<Draft> {
         ));
     }
     let mut round = Round { starts, is_last: true, ..Round::observe(admin, &topics).await? };
-    for (name, end) in journal_ends {
+    for (name, end) in excerpt_ends {
         round.ends.entry(name).and_modify(|stable| *stable = end.min(*stable));
     }
-    topics.remove(journal::TOPIC);
-    let manifest = Manifest { time, topics, groups, journals: Vec::new(), metadata, warnings };
+    topics.remove(consumer_offsets::TOPIC);
+    let manifest = Manifest { time, topics, groups, excerpts: Vec::new(), metadata, warnings };
     Ok(Draft {
         manifest,
         hidden,
         offsets_topic,
-        journal_starts,
+        excerpt_starts,
         completed,
         may_lack_records,
         settled,

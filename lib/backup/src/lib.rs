@@ -1,7 +1,7 @@
 //! Backs up a cluster to an object store, and restores it to a point in time. It is an ordinary client of the cluster.
 //!
 //! [`store`] names and checks the objects. [`create`] takes a backup: `copy` uploads the partitions that `source` reads,
-//! `tail` adds the records behind open transactions, `journal` reads the offsets of transactions, and `lease` lets runs
+//! `tail` adds the records behind open transactions, `consumer_offsets` reads the offsets of transactions, and `lease` lets runs
 //! overlap and resume. [`restore`] fills a new cluster: `import` writes the records, `defaults` compares the retention,
 //! [`expiry`] refuses records that it would delete, `pins` protects it from KafkaTopics, and `marker` holds the state.
 //! `metadata` reads and writes everything but records. The format and the rules are in `ottla-archive`.
@@ -10,12 +10,12 @@
 //! [`undelete`]. Both fill a `target`, while `room` watches the disks.
 
 mod cluster;
+mod consumer_offsets;
 mod copy;
 pub mod create;
 mod defaults;
 pub mod expiry;
 mod import;
-mod journal;
 mod lease;
 mod marker;
 mod metadata;

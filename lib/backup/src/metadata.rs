@@ -15,7 +15,7 @@ use ottla_client::{
 use ottla_config::catalogue::{HOLD_KEY, IMPORT_KEY};
 
 use crate::marker::Marker;
-use crate::{defaults, journal, pins};
+use crate::{consumer_offsets, defaults, pins};
 
 /// The resources other than topics whose settings are saved. Of brokers only the default is, because node ids change.
 const CONFIGURED: [ResourceType; 3] = [ResourceType::Broker, ResourceType::Group, ResourceType::ClientMetrics];
@@ -23,7 +23,7 @@ const CONFIGURED: [ResourceType; 3] = [ResourceType::Broker, ResourceType::Group
 const ITEMS_MAX: usize = 500;
 /// The brokers' own topics. Apache Kafka does not flag its catalog of tiered segments as internal.
 const INTERNAL: [&str; 6] = [
-    journal::TOPIC,
+    consumer_offsets::TOPIC,
     ottla_audit::TOPIC,
     "__cluster_metadata",
     "__remote_log_metadata",
@@ -149,7 +149,7 @@ pub(crate) async fn groups(admin: &mut Admin) -> Result<BTreeMap<String, Group>>
 
 /// Returns the leader epochs of the offsets topic, with `None` for a partition without a leader.
 async fn coordinator_epochs(admin: &mut Admin) -> Result<Vec<Option<LeaderEpoch>>> {
-    let topic = admin.topics().await?.into_iter().find(|topic| topic.name == journal::TOPIC);
+    let topic = admin.topics().await?.into_iter().find(|topic| topic.name == consumer_offsets::TOPIC);
     let partitions = topic.iter().flat_map(|topic| &topic.partitions);
     Ok(partitions.map(|partition| (0 <= partition.leader.0).then_some(partition.leader_epoch)).collect())
 }

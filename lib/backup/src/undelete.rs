@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep};
 use crate::cluster::{retry, retry_if};
 use crate::expiry::broker_config;
 use crate::target::Target;
-use crate::{Cluster, Outcome, PARALLEL, Progress, import, journal, now, some_of, trash};
+use crate::{Cluster, Outcome, PARALLEL, Progress, consumer_offsets, import, now, some_of, trash};
 
 /// The time for which a restore keeps its source from expiring. It lets a person continue after an interruption.
 const PIN: Duration = Duration::from_secs(3600);
@@ -66,7 +66,7 @@ pub async fn plan(cluster: &Cluster, id: TopicId, options: &Options) -> Result<P
     plan.verdict.warnings.extend(found.warnings.into_iter().chain(silence(&silent)));
     // An error proves nothing, so the loss stays.
     if plan.verdict.losses.contains(&Loss::Offsets)
-        && Box::pin(journal::lacks_no_offsets(cluster, admin, &plan.deleted)).await.unwrap_or(false)
+        && Box::pin(consumer_offsets::lacks_no_offsets(cluster, admin, &plan.deleted)).await.unwrap_or(false)
     {
         plan.verdict.losses.retain(|loss| *loss != Loss::Offsets);
     }

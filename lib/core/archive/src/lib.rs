@@ -2,7 +2,7 @@
 //!
 //! A backup is one [`manifest`], which lists immutable chunks of batches. Later backups list the same chunks again.
 //! [`retain`] decides what is copied anew and what expires. [`point`] combines the two backups around a point in time,
-//! and [`cut`] selects their records. [`journal`] gives groups the offsets that match those records, and [`defaults`] gives
+//! and [`cut`] selects their records. [`excerpt`] gives groups the offsets that match those records, and [`defaults`] gives
 //! topics the original's retention. [`document`] adds a checksum to a manifest.
 //!
 //! A deleted topic can also come from the brokers' [`trash`], whose batches [`salvage`] selects. For both sources,
@@ -13,8 +13,8 @@
 pub mod cut;
 pub mod defaults;
 pub mod document;
+pub mod excerpt;
 pub mod expiry;
-pub mod journal;
 pub mod manifest;
 pub mod point;
 pub mod retain;

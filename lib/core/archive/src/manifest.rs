@@ -6,7 +6,7 @@ use ottla_records::crc::crc32c;
 use ottla_records::{TimestampType, batches};
 use serde::{Deserialize, Serialize};
 
-use crate::journal::Journal;
+use crate::excerpt::Excerpt;
 
 /// The settings that a resource overrides.
 pub type Config = BTreeMap<String, String>;
@@ -22,9 +22,9 @@ pub struct Manifest {
     pub topics: Topics,
     /// The groups' offsets, read before [`Log::settled`].
     pub groups: BTreeMap<String, Group>,
-    /// The offsets that transactions committed after that.
-    #[serde(default)]
-    pub journals: Vec<Journal>,
+    /// The offsets that transactions committed after that. Stored manifests call them journals.
+    #[serde(default, rename = "journals")]
+    pub excerpts: Vec<Excerpt>,
     /// Everything else.
     pub metadata: Metadata,
     /// Messages about data that the backup lacks.

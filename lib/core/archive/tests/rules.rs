@@ -3,8 +3,8 @@
 #![allow(clippy::unwrap_used)] // a failed test may panic anywhere
 
 use ottla_archive::cut::Markers;
+use ottla_archive::excerpt::{Entry, Excerpt};
 use ottla_archive::expiry::Retention;
-use ottla_archive::journal::{Entry, Journal};
 use ottla_archive::manifest::{Chunk, Commit, Config, Group, Log, Manifest, Topic};
 use ottla_archive::verdict::Verdict;
 use ottla_archive::{document, point, retain};
@@ -183,17 +183,17 @@ fn a_copy_is_suspect_only_if_a_removal_has_overtaken_it() {
     }
 }
 
-/// Checks a group whose saved offset is 7. Each batch of the journal commits 11 more than its own offset.
+/// Checks a group whose saved offset is 7. Each batch of the excerpt commits 11 more than its own offset.
 #[track_caller]
-fn check_group(bounds: &Journal, journal: &str, data: &str, expected: &str) {
+fn check_group(bounds: &Excerpt, excerpt: &str, data: &str, expected: &str) {
     let entry = |batch: BatchView<'_>| {
         let header = batch.header();
         let commit = Commit { topic: "t".into(), offset: 11 + header.base_offset.0, ..Commit::default() };
         Entry::new(header, Vec::from_iter((!header.attributes.is_control()).then(|| ("g".into(), commit))))
     };
-    let entries = batches(&log(journal)).map(Result::unwrap).map(entry).collect();
-    let journals = vec![Journal { entries, ..bounds.clone() }];
-    let plan = Manifest { time: 1000, journals, ..backup("old", 0, &[(10, 1)], ("g", 7)) };
+    let entries = batches(&log(excerpt)).map(Result::unwrap).map(entry).collect();
+    let excerpts = vec![Excerpt { entries, ..bounds.clone() }];
+    let plan = Manifest { time: 1000, excerpts, ..backup("old", 0, &[(10, 1)], ("g", 7)) };
     let mut markers = plan.markers();
     batches(&log(data)).for_each(|batch| markers.on_batch(0, &Log::default(), batch.unwrap().header()));
     let transactions = markers.decide();
@@ -206,19 +206,19 @@ fn check_group(bounds: &Journal, journal: &str, data: &str, expected: &str) {
 
 #[test]
 fn a_group_gets_the_offsets_of_the_restored_transactions() {
-    let bounds = &Journal::default();
+    let bounds = &Excerpt::default();
     check_group(bounds, "a1@1 A2@999 a2@1 A3@1001", "a2@1 A3@1001", "11");
     check_group(bounds, "a1@1 A2@999 a2@1 A3@1001", "a2@1 A3@1000", "13");
     check_group(bounds, "a1@1 A2@1001", "@1", "7");
     // The restored partition ends at 14.
     check_group(bounds, "a1@1 A2@998 a2@1 A3@999 a3@1 A4@1000", "a3@1 A4@1001", "14");
-    // The backup may lack records of a transaction that does not end in the journal.
+    // The backup may lack records of a transaction that does not end in the excerpt.
     check_group(bounds, "a1@1", "a1@1 A2@999", "7, repeats");
 }
 
 #[test]
 fn the_group_of_an_older_producer_repeats_a_transaction_that_may_be_split() {
-    let bounds = |settled, decided| Journal { settled, decided, ..Journal::default() };
+    let bounds = |settled, decided| Excerpt { settled, decided, ..Excerpt::default() };
     check_group(&bounds(0, 2), "a1@990 A1@999", "a1@1 A1@2500", "7, repeats");
     check_group(&bounds(1, 2), "a1@990 A1@999", "a1@1 A1@2500", "7, repeats");
     check_group(&bounds(0, 2), "a1@990 A1@999 a1@1301 A1@1302", "a1@1 A1@1300", "7, repeats");
@@ -227,8 +227,8 @@ fn the_group_of_an_older_producer_repeats_a_transaction_that_may_be_split() {
     let two = "a1@1 A1@999 a1@1 A1@1500";
     check_group(&bounds(2, 2), two, two, "11");
     check_group(&bounds(0, 3), two, two, "11");
-    check_group(&Journal { completed: [b'a'.into()].into(), ..bounds(0, 2) }, two, two, "11");
-    check_group(&Journal { completed: [b'a'.into()].into(), ..bounds(0, 1) }, two, two, "7, repeats");
+    check_group(&Excerpt { completed: [b'a'.into()].into(), ..bounds(0, 2) }, two, two, "11");
+    check_group(&Excerpt { completed: [b'a'.into()].into(), ..bounds(0, 1) }, two, two, "7, repeats");
 }
 
 #[test]

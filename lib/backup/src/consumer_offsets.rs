@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use anyhow::Result;
-use ottla_archive::journal::{Entry, Journal};
+use ottla_archive::excerpt::{Entry, Excerpt};
 use ottla_archive::manifest::{Commit, Log, Topic, Topics};
 use ottla_archive::trash::Deleted;
 use ottla_client::admin::members::PartitionName;
@@ -50,37 +50,37 @@ pub(crate) async fn completed_producers(admin: &mut Admin) -> BTreeSet<i64> {
     completed
 }
 
-/// Fills a journal from these offsets. Returns false if commits of transactions may have been removed from them.
+/// Fills an excerpt from these offsets. Returns false if commits of transactions may have been removed from them.
 pub(crate) async fn read(
     source: &mut Source<'_>,
     offsets: Range<i64>,
     completed: &BTreeSet<i64>,
-    journal: &mut Journal,
+    excerpt: &mut Excerpt,
 ) -> Result<bool> {
     // Behind a hanging transaction, the readable commits may be older than those that the coordinator has reported.
-    if offsets.end < journal.settled {
+    if offsets.end < excerpt.settled {
         return Ok(true);
     }
     let mut transactional_groups = BTreeSet::new();
     let visit = |batch: &BatchView<'_>| {
         let header = batch.header();
         if header.attributes.is_control() {
-            journal.completed.extend(completed.get(&header.producer_id.0));
-            journal.entries.push(Entry::new(header, Vec::new()));
+            excerpt.completed.extend(completed.get(&header.producer_id.0));
+            excerpt.entries.push(Entry::new(header, Vec::new()));
         } else if header.attributes.is_transactional() {
             let commits = commits(batch)?;
             transactional_groups.extend(commits.iter().map(|(group, _)| group.clone()));
-            journal.entries.push(Entry::new(header, commits));
-        } else if header.base_offset.0 < journal.settled {
+            excerpt.entries.push(Entry::new(header, commits));
+        } else if header.base_offset.0 < excerpt.settled {
             // An earlier transaction must not undo a reset of its group's offsets.
             let mut commits = commits(batch)?;
             commits.retain(|(group, _)| transactional_groups.contains(group));
-            journal.entries.extend((!commits.is_empty()).then(|| Entry::new(header, commits)));
+            excerpt.entries.extend((!commits.is_empty()).then(|| Entry::new(header, commits)));
         }
         Ok(())
     };
     let scanned = source.scan(offsets, visit).await?;
-    Ok(scanned.is_some_and(|log| log.gap_end == 0 || journal.entries.is_empty()))
+    Ok(scanned.is_some_and(|log| log.gap_end == 0 || excerpt.entries.is_empty()))
 }
 
 /// Returns whether the coordinators that have saved nothing in the trash are proven to have had no offsets in the topic.

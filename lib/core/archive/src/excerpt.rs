@@ -20,7 +20,7 @@ use crate::manifest::{Commit, Group, Log, Manifest};
 /// An excerpt of one partition of `__consumer_offsets`, without aborted transactions. The backup has all records of the
 /// transactions that end in it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Journal {
+pub struct Excerpt {
     /// Like [`Log::settled`], but read before that of any topic.
     pub settled: i64,
     /// Like [`Log::decided`], but read before that of any topic.
@@ -43,7 +43,7 @@ pub struct Entry {
     commits: Vec<(String, Commit)>,
 }
 
-/// The effect of the journals on a restore.
+/// The effect of the excerpts on a restore.
 #[derive(Default)]
 struct Replay<'a> {
     /// The commits that count, each with its group, the oldest first.
@@ -52,7 +52,7 @@ struct Replay<'a> {
     repeating: BTreeSet<(&'a String, &'a String)>,
 }
 
-impl Journal {
+impl Excerpt {
     /// Returns the offsets of the commits whose transactions may not be restored whole.
     fn unproven(&self, transactions: &Transactions) -> BTreeSet<i64> {
         let mut unproven = BTreeSet::new();
@@ -106,12 +106,12 @@ impl Entry {
 }
 
 impl Manifest {
-    /// Returns the markers of the journals. The caller adds those of the topics' logs, which it numbers from zero.
+    /// Returns the markers of the excerpts. The caller adds those of the topics' logs, which it numbers from zero.
     pub fn markers(&self) -> Markers {
         let mut markers = Markers::new(self.time);
-        for (index, journal) in self.numbered_journals() {
-            let log = Log { decided: journal.decided, ..Log::default() };
-            journal.entries.iter().for_each(|entry| markers.on_batch(index, &log, &entry.header()));
+        for (index, excerpt) in self.numbered_excerpts() {
+            let log = Log { decided: excerpt.decided, ..Log::default() };
+            excerpt.entries.iter().for_each(|entry| markers.on_batch(index, &log, &entry.header()));
         }
         markers
     }
@@ -148,7 +148,7 @@ impl Manifest {
 
     /// Moves the groups to the beginning wherever their offsets refer to other records than the backup has.
     pub fn rewind(&mut self, is_void: impl Fn(&Commit) -> bool) {
-        let entries = self.journals.iter_mut().flat_map(|journal| &mut journal.entries);
+        let entries = self.excerpts.iter_mut().flat_map(|excerpt| &mut excerpt.entries);
         let later = entries.flat_map(|entry| &mut entry.commits).map(|(_, commit)| commit);
         let commits = self.groups.values_mut().flat_map(|group| &mut group.commits).chain(later);
         for commit in commits.filter(|commit| is_void(commit)) {
@@ -161,9 +161,9 @@ impl Manifest {
         let mut replay = Replay::default();
         // Another producer may have continued after an unproven commit, and its offsets would skip that transaction too.
         let mut stopped = BTreeSet::new();
-        for (index, journal) in self.numbered_journals() {
-            let unproven = journal.unproven(transactions);
-            for entry in &journal.entries {
+        for (index, excerpt) in self.numbered_excerpts() {
+            let unproven = excerpt.unproven(transactions);
+            for entry in &excerpt.entries {
                 for (id, commit) in &entry.commits {
                     let key = (id, &commit.topic, commit.partition);
                     stopped.extend(unproven.contains(&entry.offset).then_some(key));
@@ -178,8 +178,8 @@ impl Manifest {
         replay
     }
 
-    fn numbered_journals(&self) -> impl Iterator<Item = (usize, &Journal)> {
+    fn numbered_excerpts(&self) -> impl Iterator<Item = (usize, &Excerpt)> {
         let first: usize = self.topics.values().map(|topic| topic.logs.len()).sum();
-        (first..).zip(&self.journals)
+        (first..).zip(&self.excerpts)
     }
 }
