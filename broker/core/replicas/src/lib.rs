@@ -1,8 +1,7 @@
 //! The partitions that a broker stores: appending, reading, replication, and the care of their logs and directories.
 //!
-//! [`Replicas`] is the table of local partitions. Request handlers and coordinators call it directly, and the node
-//! applies each new metadata image to it. It asks the controller for ISR changes, and reports directories to it. The
-//! format of a log is in `commit-log`.
+//! [`Replicas`] creates, serves and deletes the local partitions. Request handlers and coordinators call it directly, and
+//! the node applies each new metadata image to it. The format of a log is in `commit-log`.
 //!
 //! The trash, tiered storage, the cleaner, [`Folders`], [`Relocations`] and [`Assignments`] are components with their own
 //! state. They get the [`Env`], and the directories or the `table` if they need them, but never `Replicas`.

@@ -1,7 +1,7 @@
 //! The trash: the files of deleted topics, kept so that a client can restore them. docs/internals/design/trash.md explains
 //! why it survives crashes.
 //!
-//! The [`Trash`] takes closed logs, and never sees a live partition. Each log directory has a `Bin`, which does the work
+//! The [`Trash`] takes only closed logs. Each log directory has a `Bin`, which does the work
 //! on that disk, and an [`Inventory`] of its contents. A topic has one folder there, with a `note` and its groups'
 //! `offsets`, and each of its replicas keeps its folder and gets a note too. `admit` fills the trash, `expire` empties it,
 //! and clients `list` and `read` it. Erased topics leave `tombstones`, which brokers `announce` to each other.

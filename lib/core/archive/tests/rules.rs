@@ -148,6 +148,12 @@ fn every_time_within_the_retention_stays_restorable() {
 }
 
 #[test]
+fn a_manifest_stores_its_excerpts_under_the_released_key() {
+    let manifest = Manifest { excerpts: vec![Excerpt { settled: 7, ..Excerpt::default() }], ..Manifest::default() };
+    assert_eq!(serde_json::to_value(manifest).unwrap()["journals"][0]["settled"], 7);
+}
+
+#[test]
 fn any_damage_to_a_manifest_is_noticed() {
     let bytes = document::encode(&backup("old", 0, &[(10, 1)], ("g", 0)));
     assert_eq!(document::decode::<Manifest>(&bytes).unwrap().bytes(), 10);

@@ -128,7 +128,7 @@ impl Trash {
         let Some(bin) = self.bin(place).cloned() else { return };
         // The directory's maintenance repeats this after a failure, and reports it.
         drop(bin.inventory.load_tombstones(&self.env.view.image()));
-        bin.release_purged();
+        bin.note_purges();
         let is_deleted = |folder: &String| PartitionFolder::of(folder) == PartitionFolder::Deleted;
         if bin.inventory.is_empty() {
             folders.into_iter().filter(is_deleted).for_each(|folder| bin.directory.queue_removal(&self.env, folder));

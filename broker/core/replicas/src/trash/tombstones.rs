@@ -183,8 +183,8 @@ impl Bin {
         self.inventory.store_tombstones(&image)
     }
 
-    /// Releases the objects of all purged topics again, because an earlier process may not have reached the store.
-    pub(super) fn release_purged(&self) {
+    /// Marks the objects of all purged topics as purged again, because an earlier process may not have reached the store.
+    pub(super) fn note_purges(&self) {
         let tombstones = self.inventory.tombstones.lock().by_topic.clone();
         for (id, _) in tombstones.into_iter().filter(|(_, one)| one.is_purged) {
             self.note_expiry(id, Expiry::Purged);
