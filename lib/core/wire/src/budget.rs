@@ -16,6 +16,9 @@ impl Budget {
     const BASE_BYTES: usize = 1024 * 1024;
 
     /// Returns the budget of a frame: twice its size plus 1 MiB.
+    ///
+    /// That is too little to collect long arrays of small elements. Size a budget for those by
+    /// [`Reader::entries`](crate::Reader::entries).
     pub fn for_frame(frame_bytes: usize) -> Budget {
         Budget::of(frame_bytes.saturating_mul(2).saturating_add(Budget::BASE_BYTES))
     }

@@ -22,17 +22,25 @@ pub(crate) const STRING_BYTES_MAX: usize = i16::MAX as usize;
 pub struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
+    entries: usize,
 }
 
 impl<'a> Reader<'a> {
     /// Creates a reader at the start of `bytes`.
     pub fn new(bytes: &'a [u8]) -> Reader<'a> {
-        Reader { bytes, at: 0 }
+        Reader { bytes, at: 0, entries: 0 }
     }
 
     /// Returns the number of bytes read.
     pub fn position(&self) -> usize {
         self.at
+    }
+
+    /// Returns the number of elements in all arrays read so far, at any depth. Arrays of single bytes do not count.
+    ///
+    /// Each of these elements is present in the input, so a false count never raises the number.
+    pub fn entries(&self) -> usize {
+        self.entries
     }
 
     /// Returns the number of unread bytes.
@@ -300,6 +308,9 @@ impl<'a> Reader<'a> {
                 }
             }
         }
+        if T::width(form) != Width::Exactly(1) {
+            self.entries += count as usize;
+        }
         Ok(Array::walked(&self.bytes[start..self.at], count, form))
     }
 
@@ -324,10 +335,11 @@ impl<'a> Reader<'a> {
             let size = self.unsigned_varint()? as usize;
             let start = self.at;
             self.take(size)?;
-            let mut field = Reader { bytes: &self.bytes[..self.at], at: start };
+            let mut field = Reader { bytes: &self.bytes[..self.at], at: start, entries: 0 };
             if known(tag, &mut field)? && field.at != self.at {
                 return Err(WireError::TagSize { at: field.at, tag });
             }
+            self.entries += field.entries;
         }
         Ok(())
     }

@@ -71,3 +71,21 @@ fn a_known_tag_ends_where_its_size_says_and_an_unknown_one_is_skipped() {
     assert_eq!(read(&[1, 1, 3, 0, 7, 0]), Err(WireError::TagSize { at: 5, tag: 1 }));
     assert_eq!(read(&[1, 1, 1, 0, 7]), Err(WireError::Truncated { at: 3, wanted: 2, left: 1 }));
 }
+
+#[test]
+fn entries_are_counted_at_every_depth_and_in_tagged_fields() {
+    use ottla_wire::fetch_request::{FetchTopic, LoadPartition};
+    use ottla_wire::{FetchRequest, ListConfigResourcesRequest, Message};
+
+    let topic = FetchTopic { partitions: vec![Default::default(); 3].into(), ..Default::default() };
+    let loads_of = vec![LoadPartition::default(); 5].into();
+    let bytes = FetchRequest { topics: vec![topic; 2].into(), loads_of, ..Default::default() }.to_bytes(18).unwrap();
+    let mut reader = Reader::new(&bytes);
+    FetchRequest::read(&mut reader, 18).unwrap();
+    assert_eq!(reader.entries(), 2 + 2 * 3 + 5);
+
+    let bytes = ListConfigResourcesRequest { resource_types: vec![2; 9].into() }.to_bytes(1).unwrap();
+    let mut reader = Reader::new(&bytes);
+    ListConfigResourcesRequest::read(&mut reader, 1).unwrap();
+    assert_eq!(reader.entries(), 0, "single bytes do not count");
+}
