@@ -23,6 +23,9 @@ use crate::error::ClientError;
 /// The resource type of a topic in config requests.
 const TOPIC: i8 = ResourceType::Topic as i8;
 
+/// The topics in one DescribeConfigs. Each takes kilobytes, and a broker's memory limit bounds its responses.
+const DESCRIBED_MAX: usize = 500;
+
 /// The result for each topic of a request, by topic name.
 pub type Answers<T> = BTreeMap<String, Result<T, ClientError>>;
 
@@ -180,11 +183,22 @@ impl Admin {
         Ok(answers.collect())
     }
 
-    /// Returns the configurations of topics, including inherited values, in one request.
+    /// Returns the configurations of topics, including inherited values.
     ///
     /// # Errors
     /// See [`ClientError`]. Errors for individual topics are in the returned map.
     pub async fn topic_configs(
+        &mut self,
+        names: &[&str],
+    ) -> Result<Answers<BTreeMap<String, ConfigEntry>>, ClientError> {
+        let mut answers = Answers::new();
+        for some in names.chunks(DESCRIBED_MAX) {
+            answers.extend(self.topic_configs_at_once(some).await?);
+        }
+        Ok(answers)
+    }
+
+    async fn topic_configs_at_once(
         &mut self,
         names: &[&str],
     ) -> Result<Answers<BTreeMap<String, ConfigEntry>>, ClientError> {
