@@ -24,7 +24,7 @@ use crate::connection_set::Activity;
 use crate::frames::{Ended, Frame, Frames};
 use crate::listener::is_for_clients;
 use crate::login::Client;
-use crate::memory::{Caller, ClientMemory};
+use crate::memory::{Caller, ClientMemory, unread_bytes};
 use crate::metrics::Timing;
 use crate::revocation::Registration;
 use crate::scheduler::{has_had_its_turn, queue_time};
@@ -233,7 +233,9 @@ async fn next_frame(
         if let Some(client) = &mut out.client {
             client.size_socket(stream, frames.waiting_length());
         }
-        if let Err(ended) = Box::pin(held_back(&mut out.client, stream, frames.reserve())).await? {
+        if let Err(ended) =
+            Box::pin(held_back(&mut out.client, stream, frames.reserve(|| unread_bytes(stream)))).await?
+        {
             return Ok(Err(ended));
         }
     }

@@ -16,10 +16,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::time::{Instant, Sleep, timeout};
+use tokio::time::{Instant, Sleep, timeout, timeout_at};
 
 pub(crate) use self::pool::Pool;
-use crate::memory::{Caller, LARGE_BYTES, Share};
+use crate::memory::{Caller, LARGE_BYTES, Lane, Share};
 
 /// Frames up to this size are read together with their length. An idle connection keeps a buffer of this size.
 const SMALL_BYTES: usize = 2048;
@@ -31,6 +31,11 @@ const STALL_MAX: Duration = Duration::from_secs(30);
 const CONTENDED_STALL_MAX: Duration = Duration::from_secs(10);
 /// How long a frame may wait for memory. Its client has usually given up by then, but the unread bytes hide that.
 const STARVATION_MAX: Duration = Duration::from_secs(30);
+
+/// A frame that waits for memory comes over a fast link if this much of it arrives within this time. It fits into the
+/// first window of a socket.
+const PROMPT_BYTES: usize = 48 << 10;
+const PROMPT_TIME: Duration = Duration::from_millis(100);
 
 /// A complete frame without its length prefix. Release it with [`Frames::done`].
 #[derive(Debug)]
@@ -76,7 +81,8 @@ struct Partial {
     buffer: Vec<u8>,
     length: usize,
     share: Share,
-    reserved_at: Instant,
+    /// The time from which its arrival is measured.
+    paced_from: Instant,
 }
 
 /// The frames of one connection.
@@ -153,7 +159,7 @@ impl Frames {
         loop {
             match self.read(stream, false).await? {
                 Some(frame) => return Ok(frame),
-                None => Box::pin(self.reserve()).await?,
+                None => Box::pin(self.reserve(|| 0)).await?,
             }
         }
     }
@@ -210,24 +216,39 @@ impl Frames {
         u32::from_be_bytes(*self.small.first_chunk().expect("a frame has begun")) as usize
     }
 
-    /// Waits for the memory of that frame.
-    pub(crate) async fn reserve(&mut self) -> Result<(), Ended> {
-        let length = self.waiting_length();
-        let Ok(taken) = timeout(STARVATION_MAX, self.pool.take(self.caller.at_pace(self.pace), length + 4)).await
-        else {
+    /// Waits for the memory of that frame. `unread_bytes` tells how much more of it has arrived in the socket.
+    pub(crate) async fn reserve(&mut self, unread_bytes: impl Fn() -> usize) -> Result<(), Ended> {
+        let (length, began) = (self.waiting_length(), Instant::now());
+        let mut caller = self.caller.at_pace(self.pace);
+        // A new connection has no pace yet, and a fast one may have been delayed once. Neither belongs behind the slow ones.
+        if caller.lane == Lane::Slow {
+            if let Ok(taken) = timeout(PROMPT_TIME, self.pool.take(caller, length + 4)).await {
+                self.begin_large(length, taken);
+                return Ok(());
+            }
+            if PROMPT_BYTES.min(length + 4) <= self.small.len() + unread_bytes() {
+                caller.lane = Lane::Prompt;
+            }
+        }
+        let Ok(taken) = timeout_at(began + STARVATION_MAX, self.pool.take(caller, length + 4)).await else {
             self.pool.budget.usage.count_refusal();
             return Err(Ended::Starved { length });
         };
-        self.begin_large(length, taken);
+        let partial = self.begin_large(length, taken);
+        // A slow link fills its socket during the wait, and would pass for a fast one if the wait did not count.
+        if caller.lane == Lane::Slow {
+            partial.paced_from = began;
+        }
         Ok(())
     }
 
-    fn begin_large(&mut self, length: usize, (mut buffer, share): (Vec<u8>, Share)) {
+    fn begin_large(&mut self, length: usize, (mut buffer, share): (Vec<u8>, Share)) -> &mut Partial {
         // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames
         // to large.
         buffer.extend_from_slice(&self.small[4..]);
         self.small.clear();
-        self.partial = Some(Partial { buffer, length, share, reserved_at: *self.begun.insert(Instant::now()) });
+        let now = *self.begun.insert(Instant::now());
+        self.partial.insert(Partial { buffer, length, share, paced_from: now })
     }
 
     /// Reads until the small buffer begins with a frame's length, and returns that.
@@ -286,9 +307,9 @@ impl Frames {
                 wait_max = CONTENDED_STALL_MAX;
             }
         }
-        let Partial { mut buffer, length, share, reserved_at } = self.partial.take().expect("a frame has begun");
+        let Partial { mut buffer, length, share, paced_from } = self.partial.take().expect("a frame has begun");
         if LARGE_BYTES <= length {
-            self.pace = reserved_at.elapsed();
+            self.pace = paced_from.elapsed();
         }
         self.small.extend(buffer.drain(length..));
         self.begun = None;

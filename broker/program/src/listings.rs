@@ -71,9 +71,14 @@ impl Listings {
         let places = self.queue(caller, Duration::ZERO);
         let _place = places.acquire().await;
         let share = budget.reserve(caller, USUAL_BYTES).await;
+        self.in_turn(|| measured(share)).await
+    }
+
+    /// Runs costly work once it has a turn, on a thread that serves no connection.
+    pub(crate) async fn in_turn<T>(&self, work: impl FnOnce() -> T) -> T {
         let _turn = self.turns.acquire().await;
         step_back().await;
-        ottla_waiting::blocking(|| measured(share))
+        ottla_waiting::blocking(work)
     }
 
     /// Returns a caller's places, and keeps its queue for at least this time.

@@ -14,7 +14,7 @@ use ottla_peers::ClusterView;
 use ottla_waiting::Usage;
 
 pub(crate) use self::budget::{Budget, Caller, GUARANTEED_BYTES, Lane, Share};
-pub(crate) use self::client::{ClientMemory, TLS_CONNECTION_BYTES};
+pub(crate) use self::client::{ClientMemory, TLS_CONNECTION_BYTES, unread_bytes};
 pub(crate) use self::sockets::LARGE_BYTES;
 pub(crate) use self::upkeep::keep_up;
 use crate::frames::Pool;
@@ -27,6 +27,8 @@ pub(crate) struct Memory {
     pub(crate) requests: Arc<Pool>,
     /// The same for the listeners between nodes, so that the unfinished frames of clients cannot stall replication.
     pub(crate) node_requests: Arc<Pool>,
+    /// The entries of the nodes' wide requests. They wait apart from the frames, which they would otherwise deadlock with.
+    pub(crate) node_entries: Arc<Budget>,
     /// Buffers for clients that have not logged in yet. This pool has no budget: `login_memory` bounds them.
     pub(crate) logins: Arc<Pool>,
     pub(crate) responses: Arc<Budget>,
@@ -50,6 +52,7 @@ impl Memory {
             is_limited: config.ottla.memory_limit.is_some(),
             requests: Pool::new(budget(Part::Requests)),
             node_requests: Pool::new(budget(Part::NodeRequests)),
+            node_entries: budget(Part::NodeRequests),
             logins: Pool::new(Budget::new(usize::MAX)),
             responses: budget(Part::Responses),
             report_bytes: Default::default(),
@@ -64,7 +67,7 @@ impl Memory {
     pub(crate) fn waiting(&self, part: Part) -> Option<usize> {
         match part {
             Part::Requests => Some(self.requests.budget.waiting()),
-            Part::NodeRequests => Some(self.node_requests.budget.waiting()),
+            Part::NodeRequests => Some(self.node_requests.budget.waiting() + self.node_entries.waiting()),
             Part::Responses => Some(self.responses.waiting()),
             Part::Stalled => Some(self.stalled.waiting()),
             _ => None,

@@ -1,5 +1,5 @@
-//! Measures the allocations of decoding. Reading an untrusted frame allocates nothing, collecting it allocates at most
-//! twice its size plus 1 MiB, and legitimate large frames are accepted.
+//! Measures the allocations of decoding. Reading an untrusted frame allocates nothing, and collecting it allocates no
+//! more than its budget.
 //!
 //! This is a single test because the allocator counts for the whole process.
 

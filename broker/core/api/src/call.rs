@@ -28,11 +28,11 @@ pub(crate) mod topics;
 pub mod zones;
 
 pub use self::answer::{Answer, Close, Handled, Overlap, Reply, Splice, WEIGHT_MAX, WEIGHT_USUAL};
-pub(crate) use self::answer::{Answered, CLIENT_BYTES_MAX, now};
+pub(crate) use self::answer::{Answered, now};
 pub use self::apis::Apis;
 pub(crate) use self::apis::Submit;
 pub(crate) use self::authorizer::{Operation, Resource};
-pub(crate) use self::body::{Body, read, receive};
+pub(crate) use self::body::{Body, read, receive, request_bytes_max};
 pub(crate) use self::charges::{Mutations, admit_fetch};
 pub(crate) use self::context::{Context, OPERATIONS_OMITTED, OwnedContext, View, millis};
 pub(crate) use self::decided::{ConditionalReply, Decided};

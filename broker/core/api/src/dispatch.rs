@@ -5,6 +5,8 @@ mod request;
 
 mod throttle;
 
+pub(crate) mod wide;
+
 mod policy;
 
 mod preflight;
@@ -17,3 +19,4 @@ pub(crate) mod cost;
 mod forward;
 
 mod controller;
+mod refusals;

@@ -5,7 +5,7 @@
 //!
 //! | floor | holds |
 //! |---|---|
-//! | `dispatch` | the entry point and its tables; quotas, the external policy, and the way to the active controller |
+//! | `dispatch` | the entry point and its tables; quotas, the width of requests, the external policy, and the way to the active controller |
 //! | `handlers` | one file for each API, and the login before the first request ([`sasl`]) |
 //! | `call` | the state, the input and the output that all handlers share |
 //!
@@ -13,8 +13,8 @@
 //! to the node), or the controller, in which case the handler runs on the controller thread. The work itself is in
 //! `replicas`, `coordinators` and `controller`, message encoding in `wire`, and decisions about the cluster in `metadata`.
 //!
-//! To add an API, write a file in `handlers` like its neighbours. Add one line to [`served`], and one to a table in
-//! `dispatch/request.rs` or `dispatch/controller.rs`.
+//! To add an API, write a file in `handlers` like its neighbours. Add one line to [`served`], one to
+//! `dispatch/refusals.rs`, and one to a table in `dispatch/request.rs` or `dispatch/controller.rs`.
 //!
 //! Reading order: `dispatch/request`, `call/context` (input of every handler), `call/answer` (output). Typical handlers:
 //! `describe_cluster` answers from the context, `list_offsets` calls partitions, `group/heartbeat` calls a coordinator,
@@ -33,5 +33,6 @@ pub use call::{
     Preflight, Proof, Reply, Reports, Splice, Summary, WEIGHT_MAX, WEIGHT_USUAL, gssapi, served, trace_parent, zones,
 };
 pub use dispatch::cost::{Cost, REPORTS, has_node_client_id};
+pub use dispatch::wide::ENTRY_BYTES;
 pub use handlers::produce::{expects_no_response, is_produce};
 pub use handlers::sasl::{self, PendingLogin, Session, Step};

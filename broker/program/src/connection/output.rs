@@ -72,11 +72,18 @@ impl<'a> Output<'a> {
         frame: &[u8],
         handle: impl FnOnce() -> Result<Handled, String>,
     ) -> Result<Handled, End> {
-        let Some(client) = &mut self.client else { return Ok(handle()?) };
-        client.on_request(stream, frame.len())?;
-        let Shell { memory, listings, traffic, .. } = self.shell;
+        if let Some(client) = &mut self.client {
+            client.on_request(stream, frame.len())?;
+        }
+        let Shell { apis, memory, listings, traffic, .. } = self.shell;
         let queue = &traffic.requests.waiting_requests;
         // The waits are boxed, so that they add nothing to the size of an idle connection.
+        if let Some(bytes) = apis.wide_bytes(frame) {
+            return Box::pin(self.admit_wide(stream, bytes, handle)).await;
+        }
+        if self.client.is_none() {
+            return Ok(handle()?);
+        }
         match Cost::of(frame, memory.is_limited) {
             Cost::Usual => Ok(handle()?),
             Cost::Fetch(bytes) => {
@@ -93,7 +100,7 @@ impl<'a> Output<'a> {
             Cost::Report(place) => {
                 let bytes = self.report_bytes.insert(&memory.report_bytes[place]).load(Ordering::Relaxed);
                 // The estimate may come from another user.
-                let bytes = if memory.responses.held_by(self.caller) == 0 { 0 } else { bytes };
+                let bytes = if memory.responses.reserved_by(self.caller) == 0 { 0 } else { bytes };
                 let reserved = memory.responses.reserve(self.caller, bytes.max(GUARANTEED_BYTES));
                 self.share = Some(Box::pin(self.wait(stream, queue, reserved)).await?);
                 Ok(handle()?)
@@ -112,6 +119,28 @@ impl<'a> Output<'a> {
                 Ok(handled?)
             }
         }
+    }
+
+    /// Handles a request with very many entries once there is room for them. They count until its response is built.
+    async fn admit_wide(
+        &mut self,
+        stream: &Stream,
+        bytes: usize,
+        handle: impl FnOnce() -> Result<Handled, String>,
+    ) -> Result<Handled, End> {
+        let Shell { memory, listings, traffic, .. } = self.shell;
+        let (caller, queue) = (self.caller.in_lane(Lane::Slow), &traffic.requests.waiting_requests);
+        if self.client.is_none() {
+            self.share = Some(self.wait(stream, queue, memory.node_entries.reserve(caller, bytes)).await?);
+            return Ok(ottla_waiting::blocking(handle)?);
+        }
+        self.share = Some(self.wait(stream, queue, memory.responses.reserve(caller, bytes)).await?);
+        Ok(self.wait(stream, queue, listings.in_turn(handle)).await??)
+    }
+
+    /// Returns an empty share of the memory for responses.
+    pub(super) fn empty_share(&self) -> Share {
+        self.shell.memory.responses.charge(self.caller.in_lane(Lane::Slow), 0)
     }
 
     /// Waits for memory or for a turn.

@@ -18,12 +18,15 @@ use tokio::time::timeout;
 use super::output::Output;
 use super::{End, Limits, why};
 use crate::frames::{Ended, Frames};
+use crate::memory::Share;
 use crate::stream::Stream;
 
 /// The default of `socket.request.max.bytes`. A longer frame is more likely another protocol than a produce.
 const LENGTH_MAX: usize = 100 << 20;
-/// The most memory for the names and partitions of one request, which no budget counts. It holds 1,000 partitions.
-const OUTLINE_BYTES_MAX: usize = 4 << 10;
+/// The names and partitions of a request up to this size need no room in a budget. That is about 1,000 partitions.
+const UNCOUNTED_BYTES_MAX: usize = 4 << 10;
+/// The memory of a topic or partition in the response.
+const ENTRY_BYTES: usize = 256;
 /// The partitions of each response that also get the reason. On all, it would make the response five times as large.
 const EXPLAINED_MAX: usize = 16;
 /// How long the request may take to arrive: the default timeout of clients. A slower peer would only keep the memory.
@@ -42,7 +45,10 @@ struct Topic {
 struct Body<R> {
     input: R,
     form: Form,
+    /// The size of the names and partitions that were read, and their number.
     outline_bytes: usize,
+    entries: usize,
+    share: Share,
 }
 
 /// Answers the frame that `ended` reports, if it is such a produce. Otherwise the connection must end.
@@ -60,7 +66,7 @@ pub(super) async fn answer(
     };
     let Ok(start) = frames.take_start(stream).await else { return Err(Some(reason)) };
     let rest = (&mut *stream).take((length - start.len()) as u64);
-    let Ok(Ok(bytes)) = timeout(ARRIVAL_MAX, refusal(&start, rest, &reason)).await else {
+    let Ok(Ok(bytes)) = timeout(ARRIVAL_MAX, refusal(&start, rest, &reason, out.empty_share())).await else {
         return Err(Some(reason));
     };
     tracing::warn!(peer = %peer.address, listener = %peer.listener.name, "refused a produce: {reason}");
@@ -68,13 +74,13 @@ pub(super) async fn answer(
 }
 
 /// Reads a frame to its end, and returns the response.
-async fn refusal(start: &[u8], rest: impl AsyncRead + Unpin, reason: &str) -> Result<Vec<u8>> {
+async fn refusal(start: &[u8], rest: impl AsyncRead + Unpin, reason: &str, share: Share) -> Result<Vec<u8>> {
     let mut reader = Reader::new(start);
     let (ApiKey::Produce, header) = RequestHeader::read_frame(&mut reader)? else { bail!("not a produce") };
     let form = ProduceRequest::form(header.request_api_version)?;
     let (_transactional_id, acks, _timeout_ms) = (reader.nullable_string(form)?, reader.int16()?, reader.int32()?);
     ensure!(acks != 0, "only a closed connection can tell a producer with acks=0");
-    let mut body = Body { input: BufReader::new(reader.rest().chain(rest)), form, outline_bytes: 0 };
+    let mut body = Body { input: BufReader::new(reader.rest().chain(rest)), form, outline_bytes: 0, entries: 0, share };
     let mut topics = Vec::new();
     for _ in 0..body.length().await? {
         topics.push(body.topic().await?);
@@ -105,6 +111,7 @@ impl<R: AsyncBufRead + Unpin> Body<R> {
             (false, true) => self.length().await?,
             (false, false) => self.input.read_u16().await?.into(),
         };
+        ensure!(length <= i16::MAX as usize, "the topic's name is too long");
         self.charge(size_of::<Topic>() + length)?;
         let mut label = vec![0; length];
         self.input.read_exact(&mut label).await?;
@@ -159,6 +166,10 @@ impl<R: AsyncBufRead + Unpin> Body<R> {
 
     fn charge(&mut self, bytes: usize) -> Result<()> {
         self.outline_bytes += bytes;
-        (self.outline_bytes <= OUTLINE_BYTES_MAX).then_some(()).context("the request has too many partitions")
+        self.entries += 1;
+        let fits = self.outline_bytes <= UNCOUNTED_BYTES_MAX
+            || self.share.try_grow(2 * self.outline_bytes + self.entries * ENTRY_BYTES);
+        ensure!(fits, "the request has too many partitions");
+        Ok(())
     }
 }

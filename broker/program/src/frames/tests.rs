@@ -1,5 +1,6 @@
 //! Frames of every size, from peers that are honest, slow or hostile.
 
+use ottla_config::memory::Part;
 use tokio::io::AsyncWriteExt;
 
 use super::*;
@@ -261,4 +262,81 @@ async fn a_fast_connection_passes_the_slow_ones_of_its_user() {
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert!(10 < pool.budget.waiting());
     timeout(Duration::from_secs(1), fast.next(&mut input)).await.unwrap().unwrap();
+}
+
+/// A link that passes some bytes at once, and then a piece in every tenth of a second.
+#[derive(Clone, Copy)]
+struct Link {
+    first_bytes: usize,
+    piece_bytes: usize,
+}
+
+const FAST: Link = Link { first_bytes: usize::MAX, piece_bytes: 1 };
+const SLOW: Link = Link { first_bytes: SMALL_BYTES, piece_bytes: 10_000 };
+const SLOW_AFTER_A_BURST: Link = Link { first_bytes: 100_000, ..SLOW };
+
+/// Receives a frame as a connection does, through a socket buffer of 128 KiB. Returns the time that it took.
+async fn receive(frames: &mut Frames, link: Link, length: usize) -> Result<Duration, Ended> {
+    const SOCKET_BYTES: usize = 128 << 10;
+    static ZEROS: [u8; 1 << 20] = [0; 1 << 20];
+    let (mut near, mut far) = tokio::io::duplex(SOCKET_BYTES);
+    let (first, rest) = ZEROS[..length].split_at(link.first_bytes.min(length));
+    tokio::spawn(async move {
+        near.write_all(&claim(length as u32)).await?;
+        near.write_all(first).await?;
+        for piece in rest.chunks(link.piece_bytes) {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            near.write_all(piece).await?;
+        }
+        io::Result::Ok(())
+    });
+    let start = Instant::now();
+    let arrived = || first.len() + link.piece_bytes * (start.elapsed().as_millis() as usize / 100);
+    while frames.read(&mut far, false).await?.is_none() {
+        frames.reserve(|| arrived().min(length).min(SOCKET_BYTES) + 4 - SMALL_BYTES).await?;
+    }
+    Ok(start.elapsed())
+}
+
+/// Starts 150 connections that send large frames over such a link, and lets them take all the memory that they can get.
+async fn crowd(pool: &Arc<Pool>, link: Link) {
+    for mut frames in (0..150).map(|_| frames_of(pool)) {
+        tokio::spawn(async move { while receive(&mut frames, link, 1_000_000).await.is_ok() {} });
+    }
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert!(50 < pool.budget.waiting());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_fast_connection_passes_150_slow_ones_of_its_user() {
+    for limit in [128 << 20, 256 << 20, 1 << 30] {
+        let pool = Pool::new(Budget::new(Part::Requests.share_of(limit) as usize));
+        crowd(&pool, SLOW).await;
+        let mut fast = frames_of(&pool);
+        assert_eq!(receive(&mut fast, FAST, 1_000_000).await.unwrap(), PROMPT_TIME, "with {limit} bytes");
+        assert_eq!(receive(&mut fast, FAST, 1_000_000).await.unwrap(), Duration::ZERO, "its pace is known by now");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_connections_that_begin_with_a_burst_do_not_delay_a_fast_one() {
+    let pool = Pool::new(Budget::new(Part::Requests.share_of(256 << 20) as usize));
+    let mut fast = frames_of(&pool);
+    receive(&mut fast, FAST, 1_000_000).await.unwrap();
+    crowd(&pool, SLOW_AFTER_A_BURST).await;
+    crowd(&pool, SLOW).await;
+    assert_eq!(receive(&mut fast, FAST, 1_000_000).await.unwrap(), Duration::ZERO);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_frame_that_arrives_while_it_waits_does_not_count_as_fast() {
+    let pool = Pool::new(Budget::new(0));
+    let overdraft = pool.budget.reserve(Caller::default(), 1 << 20).await;
+    let mut slow = frames_of(&pool);
+    let release = async {
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        drop(overdraft);
+    };
+    tokio::join!(receive(&mut slow, SLOW, 100_000), release).0.unwrap();
+    assert_eq!(slow.caller.at_pace(slow.pace).lane, Lane::Slow);
 }

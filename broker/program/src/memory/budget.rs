@@ -1,8 +1,11 @@
 //! A number of bytes that callers share. When it runs short, the heaviest caller and the largest requests wait first.
 //!
-//! A reservation must leave room in proportion to its own size and to all that its caller holds. So lighter callers and smaller
+//! A reservation must leave room in proportion to its own size and to all that its caller has reserved. So lighter callers and smaller
 //! requests always find some (the dynamic thresholds of a switch's packet buffer). One reservation at a time may overdraw
 //! the budget, so that even the largest gets its turn.
+//!
+//! Without logins, all clients are one user. So a user's connections are divided into [`Lane`]s by how long they keep their
+//! memory, and each lane leaves room for the others in the same way.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -22,20 +25,27 @@ const STALE_AFTER: Duration = Duration::from_secs(10);
 /// A connection that moves a large message within this time is fast.
 const FAST_TIME_MAX: Duration = Duration::from_millis(250);
 
-/// A caller that holds nothing gets this much even if the responses of others have exceeded the budget.
+/// A caller that has reserved nothing gets this much even if the responses of others have exceeded the budget.
 pub(crate) const GUARANTEED_BYTES: usize = 32 << 10;
 
-/// The hash of a principal, and the kind of its reservation.
+/// A user, and the kind of its reservation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Caller(u64, Lane);
+pub(crate) struct Caller {
+    /// The hash of a principal.
+    user: u64,
+    pub(crate) lane: Lane,
+}
 
 /// The kinds of one user's reservations. Each but the first leaves room for the others.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Lane {
     #[default]
     Any,
-    /// Held for seconds, by a slow link or a long poll.
+    /// Kept for seconds, by a slow link, a long poll or a wide request.
     Slow,
+    /// A frame whose beginning has arrived quickly, on a connection that is not known to be fast.
+    Prompt,
+    /// A connection whose last large message was fast.
     Fast,
     /// The requests that wait in a socket.
     Unread,
@@ -44,20 +54,20 @@ pub(crate) enum Lane {
 impl Caller {
     pub(crate) fn of(principal: &Principal) -> Caller {
         static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
-        Caller(HASHER.hash_one(principal), Lane::Any)
+        Caller { user: HASHER.hash_one(principal), lane: Lane::Any }
     }
 
     /// Returns the caller of the nodes that have the same principal.
     pub(crate) fn of_nodes(self) -> Caller {
-        Caller(!self.0, self.1)
+        Caller { user: !self.user, ..self }
     }
 
     pub(crate) fn user(self) -> u64 {
-        self.0
+        self.user
     }
 
     pub(crate) fn in_lane(self, lane: Lane) -> Caller {
-        Caller(self.0, lane)
+        Caller { lane, ..self }
     }
 
     /// Returns the caller for a connection's next large message, given the duration of its last one.
@@ -72,18 +82,31 @@ pub(crate) struct Budget {
     pub(crate) usage: Arc<Usage>,
 }
 
-/// A caller and an order of magnitude. Each has its own queue, so that nothing waits behind a heavier request.
-type Class = (Caller, u32);
+/// Each class has its own queue, so that nothing waits behind a heavier request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Class {
+    caller: Caller,
+    /// The logarithm of the size, to the base 4.
+    magnitude: u32,
+}
+
 /// The arrival of a waiter, and a number that breaks ties.
 type Ticket = (Instant, u64);
+
+/// Where the bytes of a share come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Source {
+    Budget,
+    Overdraft,
+}
 
 #[derive(Debug, Default)]
 struct State {
     total: usize,
-    /// The sum of `held`, which excludes the overdraft.
+    /// The sum of `reserved`, which excludes the overdraft.
     used: usize,
-    held: BTreeMap<Caller, usize>,
-    overdraft: Option<usize>,
+    reserved: BTreeMap<Caller, usize>,
+    is_overdrawn: bool,
     queues: BTreeMap<Class, BTreeMap<Ticket, Waiter>>,
     tickets: u64,
 }
@@ -100,7 +123,7 @@ pub(crate) struct Share {
     budget: Arc<Budget>,
     caller: Caller,
     bytes: usize,
-    is_overdraft: bool,
+    source: Source,
     charge: Charge,
 }
 
@@ -129,12 +152,15 @@ impl Budget {
     /// Reserves bytes if half of the budget then remains.
     pub(crate) fn reserve_spare(self: &Arc<Self>, caller: Caller, bytes: usize) -> Option<Share> {
         let mut state = self.state.lock();
-        (state.used + bytes <= state.total / 2).then(|| self.take(&mut state, caller, bytes, false))
+        if state.total / 2 < state.used + bytes {
+            return None;
+        }
+        Some(self.take(&mut state, caller, bytes, Source::Budget))
     }
 
     /// Counts bytes that are already allocated.
     pub(crate) fn charge(self: &Arc<Self>, caller: Caller, bytes: usize) -> Share {
-        self.take(&mut self.state.lock(), caller, bytes, false)
+        self.take(&mut self.state.lock(), caller, bytes, Source::Budget)
     }
 
     /// Waits until the bytes can be reserved.
@@ -142,7 +168,7 @@ impl Budget {
         if let Some(share) = self.reserve_spare(caller, bytes) {
             return share;
         }
-        let class = (caller, bytes.max(1).ilog2() / 2);
+        let class = Class { caller, magnitude: bytes.max(1).ilog2() / 2 };
         let (grant, granted) = oneshot::channel();
         let ticket = self.change(|state| {
             state.tickets += 1;
@@ -159,8 +185,8 @@ impl Budget {
         self.usage.bytes() as usize
     }
 
-    pub(crate) fn held_by(&self, caller: Caller) -> usize {
-        self.state.lock().held_by(caller)
+    pub(crate) fn reserved_by(&self, caller: Caller) -> usize {
+        self.state.lock().reserved_by(caller)
     }
 
     /// Returns the number of waiters.
@@ -168,9 +194,8 @@ impl Budget {
         self.state.lock().queues.values().map(BTreeMap::len).sum()
     }
 
-    fn take(self: &Arc<Self>, state: &mut State, caller: Caller, bytes: usize, is_overdraft: bool) -> Share {
-        let share =
-            Share { budget: Arc::clone(self), caller, bytes, is_overdraft, charge: self.usage.charge(bytes as u64) };
+    fn take(self: &Arc<Self>, state: &mut State, caller: Caller, bytes: usize, source: Source) -> Share {
+        let share = Share { budget: Arc::clone(self), caller, bytes, source, charge: self.usage.charge(bytes as u64) };
         state.add(&share);
         share
     }
@@ -180,9 +205,9 @@ impl Budget {
         let mut state = self.state.lock();
         let result = change(&mut state);
         let mut grants = Vec::new();
-        while let Some((class, ticket, is_overdraft)) = state.next_waiter() {
+        while let Some((class, ticket, source)) = state.next_waiter() {
             let waiter = state.dequeue(class, ticket).expect("it was just found");
-            grants.push((waiter.grant, self.take(&mut state, class.0, waiter.bytes, is_overdraft)));
+            grants.push((waiter.grant, self.take(&mut state, class.caller, waiter.bytes, source)));
         }
         // If a waiter has just been cancelled, dropping its share takes the lock.
         drop(state);
@@ -194,44 +219,45 @@ impl Budget {
 }
 
 impl State {
-    fn held_by(&self, caller: Caller) -> usize {
-        self.held.get(&caller).copied().unwrap_or(0)
+    fn reserved_by(&self, caller: Caller) -> usize {
+        self.reserved.get(&caller).copied().unwrap_or(0)
     }
 
-    fn held_by_user(&self, caller: Caller) -> usize {
-        self.held.range(caller.in_lane(Lane::Any)..=caller.in_lane(Lane::Unread)).map(|(_, bytes)| bytes).sum()
+    fn reserved_by_user(&self, caller: Caller) -> usize {
+        self.reserved.range(caller.in_lane(Lane::Any)..=caller.in_lane(Lane::Unread)).map(|(_, bytes)| bytes).sum()
     }
 
     fn fits(&self, caller: Caller, bytes: usize) -> bool {
-        let for_other_users = (self.held_by_user(caller) + bytes) / 4;
-        let for_other_lanes = if caller.1 == Lane::Any { 0 } else { self.held_by(caller) / 4 };
+        let for_other_users = (self.reserved_by_user(caller) + bytes) / 4;
+        let for_other_lanes = if caller.lane == Lane::Any { 0 } else { self.reserved_by(caller) / 4 };
         let for_smaller_requests = (2 * bytes).min(self.total / 16);
         self.used + bytes + for_other_users + for_other_lanes + for_smaller_requests <= self.total
     }
 
-    /// Returns the waiter to serve, and whether it needs the overdraft.
-    fn next_waiter(&self) -> Option<(Class, Ticket, bool)> {
-        if self.queues.is_empty() {
-            return None;
-        }
-        let now = Instant::now();
-        let fresh = (now.checked_sub(STALE_AFTER).unwrap_or(now), 0);
-        let fitting = self.queues.iter().filter_map(|(class, queue)| {
-            let (ticket, waiter) = queue.range(fresh..).next().or(queue.last_key_value())?;
-            let is_guaranteed = waiter.bytes <= GUARANTEED_BYTES && self.held_by(class.0) == 0;
-            (is_guaranteed || self.fits(class.0, waiter.bytes)).then_some((*class, *ticket, false))
-        });
-        let oldest = self.queues.iter().take_while(|_| self.overdraft.is_none());
-        let oldest = oldest.filter_map(|(class, queue)| {
-            let (ticket, waiter) = queue.first_key_value()?;
-            // Any other request fits once its caller has released enough, unless smaller ones keep passing it.
-            let is_passed = || self.queues.range((class.0, 0)..*class).next().is_some();
-            (self.total / 16 < waiter.bytes || self.held_by(class.0) == 0 || is_passed())
-                .then_some((*class, *ticket, true))
-        });
-        fitting.chain(oldest).min_by_key(|&(class, ticket, is_overdraft)| {
-            (is_overdraft, self.held_by_user(class.0), self.held_by(class.0), ticket)
+    /// Returns the waiter to serve. One that fits comes before an overdraft, and a lighter caller before a heavier one.
+    fn next_waiter(&self) -> Option<(Class, Ticket, Source)> {
+        let candidates = self.queues.keys().filter_map(|class| self.candidate(*class));
+        candidates.min_by_key(|&(Class { caller, .. }, ticket, source)| {
+            (source, self.reserved_by_user(caller), self.reserved_by(caller), ticket)
         })
+    }
+
+    /// Returns the waiter of a class that can be served now.
+    fn candidate(&self, class: Class) -> Option<(Class, Ticket, Source)> {
+        let (caller, queue, now) = (class.caller, &self.queues[&class], Instant::now());
+        let is_first = self.reserved_by(caller) == 0;
+        let fresh = (now.checked_sub(STALE_AFTER).unwrap_or(now), 0);
+        let (ticket, next) = queue.range(fresh..).next().or(queue.last_key_value())?;
+        if (is_first && next.bytes <= GUARANTEED_BYTES) || self.fits(caller, next.bytes) {
+            return Some((class, *ticket, Source::Budget));
+        }
+        let (ticket, oldest) = queue.first_key_value()?;
+        // Any other request fits once its caller has released enough, unless smaller ones keep passing it.
+        let is_passed = self.queues.range(Class { caller, magnitude: 0 }..class).next().is_some();
+        if !self.is_overdrawn && (is_first || is_passed || self.total / 16 < oldest.bytes) {
+            return Some((class, *ticket, Source::Overdraft));
+        }
+        None
     }
 
     fn dequeue(&mut self, class: Class, ticket: Ticket) -> Option<Waiter> {
@@ -244,23 +270,23 @@ impl State {
     }
 
     fn add(&mut self, share: &Share) {
-        if share.is_overdraft {
-            self.overdraft = Some(share.bytes);
+        if share.source == Source::Overdraft {
+            self.is_overdrawn = true;
             return;
         }
         self.used += share.bytes;
-        *self.held.entry(share.caller).or_default() += share.bytes;
+        *self.reserved.entry(share.caller).or_default() += share.bytes;
     }
 
     fn remove(&mut self, share: &Share) {
-        if share.is_overdraft {
-            self.overdraft = None;
+        if share.source == Source::Overdraft {
+            self.is_overdrawn = false;
             return;
         }
         self.used -= share.bytes;
-        match self.held_by(share.caller) - share.bytes {
-            0 => self.held.remove(&share.caller),
-            rest => self.held.insert(share.caller, rest),
+        match self.reserved_by(share.caller) - share.bytes {
+            0 => self.reserved.remove(&share.caller),
+            rest => self.reserved.insert(share.caller, rest),
         };
     }
 }
@@ -270,11 +296,14 @@ impl Share {
         self.bytes
     }
 
-    /// Replaces an estimate by the real size, without waiting.
+    /// Replaces an estimate by the real size, without waiting. A share that fits by then gives up the overdraft.
     pub(crate) fn resize(&mut self, bytes: usize) {
         Arc::clone(&self.budget).change(|state| {
             state.remove(self);
             self.bytes = bytes;
+            if self.source == Source::Overdraft && state.fits(self.caller, bytes) {
+                self.source = Source::Budget;
+            }
             state.add(self);
         });
         self.charge.resize(bytes as u64);
@@ -287,7 +316,7 @@ impl Share {
         }
         let state = self.budget.state.lock();
         // However many users have filled the budget, some further ones get their first share.
-        let is_first = state.held_by_user(self.caller) == 0 && (state.used + bytes) / 9 <= state.total / 8;
+        let is_first = state.reserved_by_user(self.caller) == 0 && (state.used + bytes) / 9 <= state.total / 8;
         let fits = is_first || state.fits(self.caller, bytes - self.bytes);
         drop(state);
         if fits {
@@ -319,7 +348,7 @@ mod tests {
     const MIB: usize = 1 << 20;
 
     fn user(hash: u64) -> Caller {
-        Caller(hash, Lane::Any)
+        Caller { user: hash, lane: Lane::Any }
     }
 
     fn poll(reservation: Pin<&mut impl Future<Output = Share>>) -> Option<Share> {
@@ -343,13 +372,13 @@ mod tests {
         assert!((30 * MIB..=33 * MIB).contains(&budget.used()));
         drop(shares);
         let state = budget.state.lock();
-        assert!(state.used == 0 && state.overdraft.is_none() && state.held.is_empty() && state.queues.is_empty());
+        assert!(state.used == 0 && !state.is_overdrawn && state.reserved.is_empty() && state.queues.is_empty());
     }
 
     #[test]
     fn requests_beyond_the_budget_run_one_at_a_time_and_the_lightest_caller_goes_first() {
         let budget = Budget::new(MIB);
-        let _held = budget.charge(user(1), 1000);
+        let _shares = budget.charge(user(1), 1000);
         let mut first = fill(&budget, 1, 5 * MIB);
         let mut heavy = pin!(budget.reserve(user(1), 5 * MIB));
         let mut light = pin!(budget.reserve(user(2), 5 * MIB));
@@ -362,25 +391,35 @@ mod tests {
         assert!(poll(heavy).is_some());
     }
 
+    #[test]
+    fn a_wide_request_does_not_keep_the_overdraft_for_a_small_response() {
+        let budget = Budget::new(MIB);
+        let mut first = fill(&budget, 1, 5 * MIB);
+        let mut second = pin!(budget.reserve(user(2), 5 * MIB));
+        assert!(poll(second.as_mut()).is_none());
+        first[0].resize(100_000);
+        assert!(poll(second).is_some());
+    }
+
     #[tokio::test(start_paused = true)]
     async fn a_stale_waiter_lets_fresh_ones_pass_in_their_order() {
         let budget = Budget::new(32 * MIB);
-        let mut held = fill(&budget, 1, MIB);
+        let mut shares = fill(&budget, 1, MIB);
         let mut waiters = [(); 3].map(|()| Box::pin(budget.reserve(user(1), MIB)));
         for waiter in &mut waiters {
             tokio::time::advance(STALE_AFTER * 2 / 3).await;
             assert!(poll(waiter.as_mut()).is_none());
         }
         for next in [1, 2, 0] {
-            held.remove(0);
-            held.push(poll(waiters[next].as_mut()).unwrap());
+            shares.remove(0);
+            shares.push(poll(waiters[next].as_mut()).unwrap());
         }
     }
 
     #[test]
-    fn a_caller_that_holds_nothing_is_served_beyond_the_budget() {
+    fn a_caller_without_a_share_is_served_beyond_the_budget() {
         let budget = Budget::new(MIB);
-        let _held = (budget.charge(user(1), 2 * MIB), fill(&budget, 1, MIB));
+        let _shares = (budget.charge(user(1), 2 * MIB), fill(&budget, 1, MIB));
         assert_eq!([1, 2].map(|caller| fill(&budget, caller, GUARANTEED_BYTES).len()), [0, 1]);
     }
 
@@ -398,7 +437,7 @@ mod tests {
     #[test]
     fn smaller_requests_do_not_starve_a_larger_one() {
         let budget = Budget::new(32 * MIB);
-        let _held = fill(&budget, 1, 100_000);
+        let _shares = fill(&budget, 1, 100_000);
         let mut small = pin!(budget.reserve(user(1), 100_000));
         assert!(poll(small.as_mut()).is_none() && poll(pin!(budget.reserve(user(1), MIB))).is_some());
     }
@@ -406,10 +445,10 @@ mod tests {
     #[test]
     fn a_waiter_that_is_cancelled_after_its_grant_releases_it() {
         let budget = Budget::new(0);
-        let held = fill(&budget, 1, MIB);
+        let shares = fill(&budget, 1, MIB);
         let mut waiter = Box::pin(budget.reserve(user(1), MIB));
         assert!(poll(waiter.as_mut()).is_none());
-        drop(held);
+        drop(shares);
         assert_eq!(budget.used(), MIB);
         drop(waiter);
         assert_eq!(budget.used(), 0);

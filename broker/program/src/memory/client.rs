@@ -134,6 +134,7 @@ fn discard(stream: &Stream, bytes: usize) {
         (0..bytes).step_by(piece.len()).try_for_each(|_| rustix::io::read(stream.socket(), &mut piece).map(drop));
 }
 
-fn unread_bytes(stream: &Stream) -> usize {
+/// Returns the bytes that have arrived, but have not been read.
+pub(crate) fn unread_bytes(stream: &Stream) -> usize {
     rustix::io::ioctl_fionread(stream.socket()).unwrap_or(0) as usize + stream.read_ahead_bytes()
 }

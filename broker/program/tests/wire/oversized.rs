@@ -1,8 +1,9 @@
-//! Tests produces that are larger than a request may be.
+//! Tests requests that are very wide, and produces that are larger than a request may be.
 
 use ottla_vocabulary::Uuid;
+use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_wire::{ProduceRequest, ProduceResponse, Records};
+use ottla_wire::{ListOffsetsRequest, ListOffsetsResponse, ProduceRequest, ProduceResponse, Records};
 
 use super::*;
 
@@ -52,19 +53,20 @@ async fn the_refusal_of_many_partitions_is_small() {
     let mut client = TcpStream::connect(broker.address).await.unwrap();
     ask(&mut client, &ApiVersionsRequest::default(), 0, 0).await;
     hear(&mut client).await;
-    ask(&mut client, &produce(&[7; 10], 450, 1), 9, 1).await;
+    ask(&mut client, &produce(&[7; 10], 5000, 1), 9, 1).await;
     let frame = hear(&mut client).await;
-    assert!(frame.len() < 32 << 10, "{} bytes", frame.len());
+    assert!(frame.len() < 350_000, "{} bytes", frame.len());
     let (_, response) = read::<ProduceResponse<'_>>(&frame, 9);
-    assert_eq!(response.responses.iter().map(|topic| topic.partition_responses.len()).sum::<usize>(), 900);
+    assert_eq!(response.responses.iter().map(|topic| topic.partition_responses.len()).sum::<usize>(), 10_000);
     broker.running.stop().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_produce_that_cannot_be_answered_loses_its_connection() {
     let folder = tempfile::tempdir().unwrap();
-    let broker = broker(folder.path(), &["--override=socket.request.max.bytes=10000"]).await;
-    for request in [produce(&[7; 6000], 1, 0), produce(&[7; 10], 600, 1)] {
+    let more = ["--override=socket.request.max.bytes=10000", "--override=ottla.memory.limit.bytes=33554432"];
+    let broker = broker(folder.path(), &more).await;
+    for request in [produce(&[7; 6000], 1, 0), produce(&[7; 10], 5000, 1)] {
         let mut client = TcpStream::connect(broker.address).await.unwrap();
         ask(&mut client, &ApiVersionsRequest::default(), 0, 0).await;
         hear(&mut client).await;
@@ -73,4 +75,28 @@ async fn a_large_produce_that_cannot_be_answered_loses_its_connection() {
         assert!(client.read_u32().await.is_err());
     }
     broker.running.stop().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn wide_requests_share_the_memory_and_a_wider_one_gets_an_error() {
+    let folder = tempfile::tempdir().unwrap();
+    let (broker, client) = Logging::start(folder.path(), &["--override=ottla.memory.limit.bytes=67108864"]).await;
+    let mut clients = Vec::new();
+    // Each of these needs more than the whole budget for responses.
+    for (count, code) in [(16_000, ErrorCode::UnknownTopicOrPartition), (17_000, ErrorCode::PolicyViolation)].repeat(3)
+    {
+        let partitions =
+            (0..count).map(|partition_index| ListOffsetsPartition { partition_index, ..Default::default() });
+        let topics = vec![ListOffsetsTopic { name: "a".into(), partitions: partitions.collect() }].into();
+        let mut client = TcpStream::connect(client.peer_addr().unwrap()).await.unwrap();
+        ask(&mut client, &ListOffsetsRequest { topics, ..Default::default() }, 7, 1).await;
+        clients.push((client, vec![code.code(); count as usize]));
+    }
+    for (mut client, expected) in clients {
+        let frame = hear(&mut client).await;
+        let topic = read::<ListOffsetsResponse<'_>>(&frame, 7).1.topics.iter().next().unwrap();
+        assert!(topic.partitions.iter().map(|partition| partition.error_code).eq(expected));
+    }
+    broker.wait_for("a request may name 16384 topics, partitions and other entries (got 17001)").await;
+    broker.wait_for("raise the memory limit (ottla.memory.limit.bytes)").await;
 }

@@ -28,7 +28,7 @@ pub enum Part {
     Requests,
     /// The same on the listeners between nodes.
     NodeRequests,
-    /// Clients' waiting fetches, and their large responses until those are sent.
+    /// Clients' waiting fetches and wide requests, and their large responses until those are sent.
     Responses,
     /// The requests that wait for a disk, for the controller, or for a policy service.
     Backlog,
@@ -94,6 +94,7 @@ impl BrokerConfig {
             Part::Requests | Part::NodeRequests => requests.unwrap_or(share.min(256 << 20)),
             Part::SendBuffers if self.values.is_set("socket.send.buffer.bytes") => u64::MAX,
             Part::SendBuffers => share.min(64 << 20),
+            Part::Responses if self.ottla.memory_limit.is_none() => 1 << 30,
             Part::Backlog => share.max(requests.unwrap_or(0)),
             Part::FetchSessions => share.min(500_000 * FETCHED_PARTITION_BYTES),
             Part::Compaction if self.values.is_set("log.cleaner.dedupe.buffer.size") => self.log.cleaner_dedupe_bytes,

@@ -14,9 +14,6 @@ use ottla_wire::ErrorCode;
 use super::error_counts::ErrorCounts;
 use super::response::{Encoded, Failure, Head};
 
-/// The largest request of a client that the controller decides. Decoding and authorizing it delays votes and heartbeats.
-pub(crate) const CLIENT_BYTES_MAX: usize = 16 << 20;
-
 /// A complete response, including its four-byte length prefix.
 #[derive(Debug, Default)]
 pub struct Reply {
@@ -211,9 +208,9 @@ pub enum Close {
     /// The client's principal is too long to be forwarded or stored.
     #[error("the principal has {0} bytes, which is too long")]
     LongPrincipal(usize),
-    /// A request would occupy the controller for too long. The client has to split it.
-    #[error("a request for the controller may have {max} bytes (got {0})", max = CLIENT_BYTES_MAX)]
-    TooLargeForController(usize),
+    /// The request exceeds a limit, and its response has no field for an error or would be too large itself.
+    #[error("{0}")]
+    TooLarge(String),
     /// The controller's backlog is full. The client has to retry.
     #[error("too many requests are waiting for the controller")]
     Crowded,

@@ -11,8 +11,8 @@ use ottla_metadata::Image;
 use ottla_node::Node;
 use ottla_stand_ins::StandIns;
 use ottla_vocabulary::Now;
-use ottla_waiting::MaybeReady;
 use ottla_waiting::backlog::Backlog;
+use ottla_waiting::{LogLimit, MaybeReady};
 
 use super::answer::{Answer, Answered, now};
 use super::context::{Context, OwnedContext, View};
@@ -37,6 +37,8 @@ pub struct Apis {
     /// The internal topics of streams groups that could not be created.
     pub(crate) creation_failures: CreationFailures,
     pub(crate) held_groups: HeldGroups,
+    /// The limit for the lines about requests that were refused for their size.
+    pub(crate) refusal_log: LogLimit<10>,
     /// The bytes of records that were received and sent.
     pub zone_traffic: ZoneTraffic,
 }
@@ -89,6 +91,7 @@ impl Apis {
             creating: Arc::default(),
             creation_failures: CreationFailures::default(),
             held_groups: HeldGroups::default(),
+            refusal_log: LogLimit::default(),
             zone_traffic: ZoneTraffic::default(),
         })
     }
@@ -100,6 +103,15 @@ impl Apis {
 
     pub(crate) fn known(&self) -> BrokerState {
         BrokerState { image: self.node.image(), config: self.node.config() }
+    }
+
+    /// Logs and counts a request that is refused for its size, as a whole or in part.
+    pub(crate) fn log_refusal(&self, context: &Context<'_>, reason: &str) {
+        self.node.view().usage(Part::Responses).count_refusal();
+        self.refusal_log.write(context.now.instant, |omitted_before| {
+            let (api, Peer { address, principal, .. }) = (context.head.api.name(), context.peer);
+            tracing::warn!(api, peer = %address, %principal, omitted_before, "refused a request: {reason}");
+        });
     }
 
     /// Returns the stand-ins if the client is routed.

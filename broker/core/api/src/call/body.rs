@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use ottla_config::BrokerConfig;
 use ottla_vocabulary::Now;
 use ottla_waiting::clipped;
 use ottla_wire::{ApiKey, Budget, Message, Reader, RequestHeader, WireError};
@@ -12,10 +13,12 @@ use super::peer::Peer;
 use super::response::Head;
 use super::served::{is_served, is_version_served};
 
-/// A request's body, and the memory budget for decoding it.
+/// A request's body.
 pub(crate) struct Body<'a> {
     pub(crate) frame: &'a [u8],
     pub(crate) reader: Reader<'a>,
+    /// Bounds the memory that a request's count of entries does not cover: the partitions of a produce, and the copies
+    /// and expansions of single fields.
     pub(crate) budget: Budget,
 }
 
@@ -31,6 +34,11 @@ impl<'a> Body<'a> {
     pub(crate) fn begin(&self) -> usize {
         self.reader.position()
     }
+}
+
+/// Returns the most memory that handling one request may take: an eighth of the memory limit, or 1 GiB without one.
+pub(crate) fn request_bytes_max(config: &BrokerConfig) -> usize {
+    config.ottla.memory_limit.map_or(1 << 30, |limit| (limit / 8) as usize)
 }
 
 /// The longest principal that is served. Envelopes and delegation tokens hold it in a string of at most 32,767 bytes.

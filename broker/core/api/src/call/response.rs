@@ -38,7 +38,7 @@ pub(crate) struct Encoded {
 /// Why a request cannot be answered.
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// The request is malformed, or exceeds the memory budget for its size.
+    /// The request is malformed, or exceeds the budget of its body.
     Unreadable(WireError),
     /// The response contains a value that its version cannot represent.
     Unwritable(WireError),

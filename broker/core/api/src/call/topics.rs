@@ -68,13 +68,8 @@ pub(crate) enum Occurrence {
 }
 
 /// Classifies each name as unique or repeated. Sorts indexes instead of building a set, because a request can list very
-/// many names and its memory budget is little more than its own size.
-pub(crate) fn occurrences<T>(
-    all: &[T],
-    name: impl Fn(&T) -> &str,
-    budget: &mut Budget,
-) -> Result<Vec<Occurrence>, WireError> {
-    budget.charge::<(usize, Occurrence)>(all.len())?;
+/// many names.
+pub(crate) fn occurrences<T>(all: &[T], name: impl Fn(&T) -> &str) -> Vec<Occurrence> {
     let mut places: Vec<usize> = (0..all.len()).collect();
     places.sort_by(|a, b| name(&all[*a]).cmp(name(&all[*b])));
     let mut found = vec![Occurrence::Only; all.len()];
@@ -87,30 +82,21 @@ pub(crate) fn occurrences<T>(
             again.iter().for_each(|place| found[*place] = Occurrence::Again);
         }
     }
-    Ok(found)
+    found
 }
 
 /// Removes repeated elements, keeping the first of each in order. A name takes a few bytes and its description can be
 /// large, so answering repeats would make the response quadratic in the size of the request.
-pub(crate) fn once<T>(
-    mut all: Vec<T>,
-    compare: impl Fn(&T, &T) -> Ordering,
-    budget: &mut Budget,
-) -> Result<Vec<T>, WireError> {
+pub(crate) fn once<T>(mut all: Vec<T>, compare: impl Fn(&T, &T) -> Ordering) -> Vec<T> {
     if 2 <= all.len() {
-        let mut is_again = repeated(&all, compare, budget)?.into_iter();
+        let mut is_again = repeated(&all, compare).into_iter();
         all.retain(|_| !is_again.next().unwrap_or(false));
     }
-    Ok(all)
+    all
 }
 
 /// Returns, for each element, whether an equal one precedes it.
-pub(crate) fn repeated<T>(
-    all: &[T],
-    compare: impl Fn(&T, &T) -> Ordering,
-    budget: &mut Budget,
-) -> Result<Vec<bool>, WireError> {
-    budget.charge::<[u8; size_of::<u32>() + size_of::<bool>()]>(all.len())?;
+pub(crate) fn repeated<T>(all: &[T], compare: impl Fn(&T, &T) -> Ordering) -> Vec<bool> {
     // A frame is smaller than 2 GiB, so the count fits.
     let mut places: Vec<u32> = (0..all.len() as u32).collect();
     let order = |a: &u32, b: &u32| compare(&all[*a as usize], &all[*b as usize]);
@@ -119,7 +105,7 @@ pub(crate) fn repeated<T>(
     for same in places.chunk_by(|a, b| order(a, b).is_eq()) {
         same.iter().skip(1).for_each(|place| is_again[*place as usize] = true);
     }
-    Ok(is_again)
+    is_again
 }
 
 /// The partitions of a request, each with the position of its topic in the request.
@@ -130,9 +116,8 @@ pub(crate) struct Asked {
 
 impl Asked {
     /// Creates an empty list with room for `count` partitions.
-    pub(crate) fn with_capacity(count: usize, budget: &mut Budget) -> Result<Asked, WireError> {
-        budget.charge::<(u32, i32)>(count)?;
-        Ok(Asked { all: Vec::with_capacity(count) })
+    pub(crate) fn with_capacity(count: usize) -> Asked {
+        Asked { all: Vec::with_capacity(count) }
     }
 
     /// Adds the partitions of one topic.
@@ -143,11 +128,7 @@ impl Asked {
 
     /// Removes repeated partitions, including those under a repeated topic. `compare` orders the topics at two
     /// positions.
-    pub(crate) fn once(
-        self,
-        compare: impl Fn(usize, usize) -> Ordering,
-        budget: &mut Budget,
-    ) -> Result<DistinctPartitions, WireError> {
+    pub(crate) fn once(self, compare: impl Fn(usize, usize) -> Ordering) -> DistinctPartitions {
         // Names can be 32 KiB long, so topics are ranked first instead of being compared for each partition.
         let mut places: Vec<usize> = self.all.chunk_by(|a, b| a.0 == b.0).map(|same| same[0].0 as usize).collect();
         places.sort_unstable_by(|a, b| compare(*a, *b));
@@ -156,7 +137,7 @@ impl Asked {
             same.iter().for_each(|place| ranks[*place] = rank);
         }
         let order = |a: &(u32, i32), b: &(u32, i32)| (ranks[a.0 as usize], a.1).cmp(&(ranks[b.0 as usize], b.1));
-        Ok(DistinctPartitions { left: once(self.all, order, budget)?.into_iter().peekable() })
+        DistinctPartitions { left: once(self.all, order).into_iter().peekable() }
     }
 }
 
@@ -223,40 +204,37 @@ mod tests {
 
     #[test]
     fn the_first_occurrence_is_distinguished_from_repeats() {
-        let found = occurrences(&["b", "a", "b", "c", "b"], |name| name, &mut Budget::unlimited());
+        let found = occurrences(&["b", "a", "b", "c", "b"], |name| name);
         use Occurrence::{Again, FirstOfMany, Only};
-        assert_eq!(found, Ok(vec![FirstOfMany, Only, Again, Only, Again]));
-        assert!(occurrences(&["a"; 100], |name| name, &mut Budget::of(99)).is_err());
+        assert_eq!(found, vec![FirstOfMany, Only, Again, Only, Again]);
     }
 
     #[test]
     fn repeats_are_removed_and_the_order_is_kept() {
-        let found = once(vec!["b", "a", "b", "c", "b", "a"], Ord::cmp, &mut Budget::unlimited());
-        assert_eq!(found, Ok(vec!["b", "a", "c"]));
-        assert!(once(vec!["a"; 100], Ord::cmp, &mut Budget::of(99)).is_err());
+        let found = once(vec!["b", "a", "b", "c", "b", "a"], Ord::cmp);
+        assert_eq!(found, vec!["b", "a", "c"]);
 
-        let budget = &mut Budget::unlimited();
-        let mut asked = Asked::with_capacity(6, budget).unwrap();
+        let mut asked = Asked::with_capacity(6);
         asked.add(0, &vec![1, 0, 1].into());
         asked.add(1, &vec![1].into());
         asked.add(2, &vec![1, 2].into());
         let compare = |one: usize, other: usize| ["a", "b", "a"][one].cmp(["a", "b", "a"][other]);
-        let mut found = asked.once(compare, budget).unwrap();
+        let mut found = asked.once(compare);
         let found: Vec<Vec<i32>> = (0..3).map(|place| found.of_topic(place).map(|index| index.0).collect()).collect();
         assert_eq!(found, [vec![1, 0], vec![1], vec![2]]);
     }
 
     #[test]
     fn names_are_not_compared_for_each_partition() {
-        let (budget, comparisons) = (&mut Budget::unlimited(), std::cell::Cell::new(0));
-        let mut asked = Asked::with_capacity(2000, budget).unwrap();
+        let comparisons = std::cell::Cell::new(0);
+        let mut asked = Asked::with_capacity(2000);
         asked.add(0, &vec![1; 1000].into());
         asked.add(1, &vec![1; 1000].into());
         let compare = |one: usize, other: usize| {
             comparisons.set(comparisons.get() + 1);
             one.cmp(&other)
         };
-        assert_eq!(asked.once(compare, budget).unwrap().of_topic(0).count(), 1);
+        assert_eq!(asked.once(compare).of_topic(0).count(), 1);
         assert!(comparisons.get() < 10);
     }
 }

@@ -51,27 +51,23 @@ async fn conclude(apis: &Apis, head: Head, depending: ConditionalReply) -> Answe
 fn decide<'a>(controller: &mut Controller, context: &Context<'a>, mut body: Body<'a>) -> Result<Decided, Failure> {
     let Body { reader, budget, .. } = &mut body;
     match context.head.api {
-        ApiKey::CreateTopics => create_topics::handle(controller, context, &read(context, reader)?, budget),
-        ApiKey::DeleteTopics => delete_topics::handle(controller, context, &read(context, reader)?, budget),
-        ApiKey::CreatePartitions => create_partitions::handle(controller, context, &read(context, reader)?, budget),
-        ApiKey::CreateAcls => acls::create::handle(controller, context, &read(context, reader)?, budget),
-        ApiKey::DeleteAcls => acls::delete::handle(controller, context, &read(context, reader)?, budget),
-        ApiKey::AlterConfigs => configs::alter::handle(controller, context, &read(context, reader)?, budget),
+        ApiKey::CreateTopics => create_topics::handle(controller, context, &read(context, reader)?),
+        ApiKey::DeleteTopics => delete_topics::handle(controller, context, &read(context, reader)?),
+        ApiKey::CreatePartitions => create_partitions::handle(controller, context, &read(context, reader)?),
+        ApiKey::CreateAcls => acls::create::handle(controller, context, &read(context, reader)?),
+        ApiKey::DeleteAcls => acls::delete::handle(controller, context, &read(context, reader)?),
+        ApiKey::AlterConfigs => configs::alter::handle(controller, context, &read(context, reader)?),
         ApiKey::IncrementalAlterConfigs => {
-            configs::alter::handle_incremental(controller, context, &read(context, reader)?, budget)
+            configs::alter::handle_incremental(controller, context, &read(context, reader)?)
         }
-        ApiKey::AlterClientQuotas => quotas::alter(controller, context, &read(context, reader)?, budget),
-        ApiKey::UpdateFeatures => update_features::handle(controller, context, &read(context, reader)?, budget),
-        ApiKey::AlterUserScramCredentials => {
-            scram_credentials::alter(controller, context, &read(context, reader)?, budget)
-        }
-        ApiKey::CreateDelegationToken => {
-            delegation_tokens::create(controller, context, &read(context, reader)?, budget)
-        }
+        ApiKey::AlterClientQuotas => quotas::alter(controller, context, &read(context, reader)?),
+        ApiKey::UpdateFeatures => update_features::handle(controller, context, &read(context, reader)?),
+        ApiKey::AlterUserScramCredentials => scram_credentials::alter(controller, context, &read(context, reader)?),
+        ApiKey::CreateDelegationToken => delegation_tokens::create(controller, context, &read(context, reader)?),
         ApiKey::RenewDelegationToken => delegation_tokens::renew(controller, context, &read(context, reader)?),
         ApiKey::ExpireDelegationToken => delegation_tokens::expire(controller, context, &read(context, reader)?),
-        ApiKey::DescribeQuorum => describe_quorum::handle(controller, context, &read(context, reader)?, budget),
-        ApiKey::AlterPartition => alter_partition::handle(controller, context, &read(context, reader)?, budget),
+        ApiKey::DescribeQuorum => describe_quorum::handle(controller, context, &read(context, reader)?),
+        ApiKey::AlterPartition => alter_partition::handle(controller, context, &read(context, reader)?),
         ApiKey::ElectLeaders => elect_leaders::handle(controller, context, &read(context, reader)?, budget),
         ApiKey::AlterPartitionReassignments => {
             alter_partition_reassignments::handle(controller, context, &read(context, reader)?, budget)
@@ -81,21 +77,19 @@ fn decide<'a>(controller: &mut Controller, context: &Context<'a>, mut body: Body
         }
         ApiKey::UnregisterBroker => unregister::broker(controller, context, &read(context, reader)?),
         ApiKey::UnregisterController => unregister::controller(controller, context, &read(context, reader)?),
-        ApiKey::AddRaftVoter => quorum::change_voters::add(controller, context, &read(context, reader)?, budget),
+        ApiKey::AddRaftVoter => quorum::change_voters::add(controller, context, &read(context, reader)?),
         ApiKey::RemoveRaftVoter => quorum::change_voters::remove(controller, context, &read(context, reader)?),
-        ApiKey::UpdateRaftVoter => quorum::change_voters::update(controller, context, &read(context, reader)?, budget),
+        ApiKey::UpdateRaftVoter => quorum::change_voters::update(controller, context, &read(context, reader)?),
         ApiKey::Vote => quorum::vote::handle(controller, context, &read(context, reader)?),
         ApiKey::BeginQuorumEpoch => quorum::begin_epoch::handle(controller, context, &read(context, reader)?),
-        ApiKey::EndQuorumEpoch => quorum::end_epoch::handle(controller, context, &read(context, reader)?, budget),
+        ApiKey::EndQuorumEpoch => quorum::end_epoch::handle(controller, context, &read(context, reader)?),
         ApiKey::FetchSnapshot => quorum::fetch_snapshot::handle(controller, context, &read(context, reader)?),
         ApiKey::ControllerRegistration => {
             registration::register_controller(controller, context, &read(context, reader)?)
         }
         ApiKey::BrokerRegistration => registration::register(controller, context, &read(context, reader)?),
         ApiKey::BrokerHeartbeat => registration::heartbeat(controller, context, &read(context, reader)?),
-        ApiKey::AssignReplicasToDirs => {
-            registration::assign_directories(controller, context, &read(context, reader)?, budget)
-        }
+        ApiKey::AssignReplicasToDirs => registration::assign_directories(controller, context, &read(context, reader)?),
         ApiKey::AllocateProducerIds => registration::allocate(controller, context, &read(context, reader)?),
         api => Err(WireError::UnknownKey { what: "API key", key: i32::from(api.key()) }.into()),
     }

@@ -11,9 +11,8 @@ use ottla_metadata::image::{Resource, ResourceType};
 use ottla_waiting::MaybeReady;
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
-    AlterConfigsRequest, AlterConfigsResponse, ApiKey, Budget, ErrorCode, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse, Message, Reader, RequestHeader, ResponseHeader, alter_configs_request,
-    incremental_alter_configs_request,
+    AlterConfigsRequest, AlterConfigsResponse, ApiKey, ErrorCode, IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse, Message, Reader, RequestHeader, ResponseHeader,
 };
 
 use super::forward::forward;
@@ -24,26 +23,18 @@ pub(super) fn handle_incremental(
     apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
-    budget: &mut Budget,
 ) -> Answered {
-    let (left, answered) = sort_incremental(context, request, budget)?;
+    let (left, answered) = sort_incremental(context, request)?;
     let left: BTreeSet<Resource> = left.into_iter().map(|(resource, _)| resource).collect();
-    budget.charge::<incremental_alter_configs_request::AlterConfigsResource<'_>>(left.len())?;
     let resources = request.resources.iter().filter(|one| left.contains(&named(one.resource_type, &one.resource_name)));
     let request =
         IncrementalAlterConfigsRequest { resources: resources.collect(), validate_only: request.validate_only };
     forward_rest(apis, context, &request, left.is_empty(), answered)
 }
 
-pub(super) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &AlterConfigsRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    let (left, answered) = sort(context, request, budget)?;
+pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &AlterConfigsRequest<'_>) -> Answered {
+    let (left, answered) = sort(context, request)?;
     let left: BTreeSet<Resource> = left.into_iter().map(|(resource, _)| resource).collect();
-    budget.charge::<alter_configs_request::AlterConfigsResource<'_>>(left.len())?;
     let resources = request.resources.iter().filter(|one| left.contains(&named(one.resource_type, &one.resource_name)));
     let request = AlterConfigsRequest { resources: resources.collect(), validate_only: request.validate_only };
     forward_rest(apis, context, &request, left.is_empty(), answered)

@@ -8,15 +8,20 @@ use ottla_wire::ApiKey;
 
 use super::controller::decide_here;
 use super::forward::forward;
-use super::forward_configs;
-use crate::call::{Answer, Answered, Apis, Body, CLIENT_BYTES_MAX, Close, Context, OwnedContext, read};
+use super::{forward_configs, wide};
+use crate::call::{Answer, Answered, Apis, Body, Close, Context, OwnedContext, read};
 use crate::handlers::envelope::is_forwarded;
+
+/// The largest request of a client that the controller decides. Decoding and authorizing it delays votes and heartbeats.
+const CLIENT_BYTES_MAX: usize = 16 << 20;
 
 /// Hands a request to the active controller, forwarding it if that is another node. Requests on a controller
 /// listener are never forwarded: an inactive controller rejects them.
 pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Answered {
     if CLIENT_BYTES_MAX < body.frame.len() && is_forwarded(context.head.api) {
-        return Ok(MaybeReady::Now(Answer::Close(Close::TooLargeForController(body.frame.len()))));
+        let reason =
+            format!("a request for the controller may have {CLIENT_BYTES_MAX} bytes (got {})", body.frame.len());
+        return Ok(MaybeReady::Now(wide::refuse(apis, context, &body, reason)));
     }
     let is_here = apis.node.controller.active() == ActiveController::Here;
     if !is_here && !context.is_at_controller() && is_forwarded(context.head.api) {
@@ -37,12 +42,10 @@ pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<
 
 /// Forwards a request to the active controller, which is another node.
 fn to_other_node<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> Answered {
-    let Body { reader, budget, .. } = &mut body;
+    let reader = &mut body.reader;
     match context.head.api {
-        ApiKey::AlterConfigs => forward_configs::handle(apis, context, &read(context, reader)?, budget),
-        ApiKey::IncrementalAlterConfigs => {
-            forward_configs::handle_incremental(apis, context, &read(context, reader)?, budget)
-        }
+        ApiKey::AlterConfigs => forward_configs::handle(apis, context, &read(context, reader)?),
+        ApiKey::IncrementalAlterConfigs => forward_configs::handle_incremental(apis, context, &read(context, reader)?),
         _ => Ok(forward(apis, context, body.frame, body.begin())),
     }
 }

@@ -10,7 +10,7 @@ use ottla_config::BrokerConfig;
 use ottla_config::dynamic::Scope;
 use ottla_metadata::image::Resource;
 use ottla_waiting::MaybeReady;
-use ottla_wire::{AlterConfigsRequest, ApiKey, Budget, IncrementalAlterConfigsRequest, Message};
+use ottla_wire::{AlterConfigsRequest, ApiKey, IncrementalAlterConfigsRequest, Message};
 
 use super::hand_over::hand_over;
 use crate::call::{Answer, Answered, Apis, Body, Close, Context, Failure, Operation, OwnedContext, authorizer};
@@ -43,18 +43,18 @@ pub(super) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>
 /// Returns the configuration that a request would give this node; `None` if it sets nothing for it, or will be refused
 /// anyway.
 fn proposed(context: &Context<'_>, mut body: Body<'_>) -> Result<Option<BrokerConfig>, Failure> {
-    let (own, mut budget) = (Resource::broker(context.view.node_id), Budget::for_frame(body.frame.len()));
+    let own = Resource::broker(context.view.node_id);
     let is_own = |kind: i8, name: &str| kind == own.kind.0 && name == own.name;
     let after = if context.head.api == ApiKey::AlterConfigs {
         let request = AlterConfigsRequest::read(&mut body.reader, context.version())?;
         let found = request.resources.iter().find(|one| is_own(one.resource_type, &one.resource_name));
         let Some(resource) = found else { return Ok(None) };
-        settings_of(&resource.configs.collect(&mut budget)?).map(|settings| properties(&settings))
+        settings_of(&Vec::from_iter(&resource.configs)).map(|settings| properties(&settings))
     } else {
         let request = IncrementalAlterConfigsRequest::read(&mut body.reader, context.version())?;
         let found = request.resources.iter().find(|one| is_own(one.resource_type, &one.resource_name));
         let Some(resource) = found else { return Ok(None) };
-        changes_of(&resource.configs.collect(&mut budget)?).and_then(|changes| changed(context, &own, &changes))
+        changes_of(&Vec::from_iter(&resource.configs)).and_then(|changes| changed(context, &own, &changes))
     };
     if !context.allows_quietly(Operation::AlterConfigs, authorizer::Resource::Cluster) {
         return Ok(None);

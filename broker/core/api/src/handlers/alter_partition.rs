@@ -6,7 +6,7 @@ use ottla_metadata::decide::alter_partition::{Altered, InSync};
 use ottla_metadata::image::LeaderRecovery;
 use ottla_vocabulary::{BrokerEpoch, LeaderEpoch, NodeId, PartitionIndex, TopicId};
 use ottla_wire::alter_partition_response::{PartitionData, TopicData};
-use ottla_wire::{AlterPartitionRequest, AlterPartitionResponse, Budget, ErrorCode};
+use ottla_wire::{AlterPartitionRequest, AlterPartitionResponse, ErrorCode};
 
 use crate::call::{Context, Decided, Failure};
 
@@ -17,7 +17,6 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterPartitionRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let head = context.head;
     let refuse = move |code: ErrorCode| AlterPartitionResponse {
@@ -34,8 +33,6 @@ pub(crate) fn handle(
     let mut asked = Vec::new();
     for topic in &request.topics {
         for one in &topic.partitions {
-            budget.charge::<InSync>(1)?;
-            budget.charge::<(NodeId, Option<BrokerEpoch>)>(one.new_isr.len() + one.new_isr_with_epochs.len())?;
             let known = |epoch: i64| Some(BrokerEpoch(epoch)).filter(|_| 0 <= epoch);
             let isr = match EPOCHS <= head.version {
                 true => {

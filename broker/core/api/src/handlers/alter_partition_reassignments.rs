@@ -30,9 +30,7 @@ pub(crate) fn handle(
     let head = context.head;
     let mut asked = Asked { allows_factor_change: request.allow_replication_factor_change, topics: Vec::new() };
     for topic in &request.topics {
-        budget.charge::<Named>(1)?;
         charge_name(&topic.name, topic.partitions.len(), budget)?;
-        budget.charge::<(PartitionIndex, Reassignment<'_>)>(topic.partitions.len())?;
         let partitions = topic.partitions.iter().map(|partition| PartitionIndex(partition.partition_index));
         asked.topics.push((topic.name.into_owned(), partitions.collect()));
     }
@@ -51,7 +49,6 @@ pub(crate) fn handle(
     let mut replicas = Vec::new();
     for topic in &request.topics {
         for partition in &topic.partitions {
-            budget.charge::<NodeId>(partition.replicas.as_ref().map_or(0, |replicas| replicas.len()))?;
             replicas.push(partition.replicas.map(|replicas| replicas.iter().map(NodeId).collect::<Vec<_>>()));
         }
     }

@@ -23,8 +23,6 @@ pub(crate) fn handle<'a>(
     let mut wanted: BTreeMap<(Cow<'a, str>, i32), Cow<'a, str>> = BTreeMap::new();
     for directory in &request.dirs {
         for topic in &directory.topics {
-            budget.charge::<[((Cow<'a, str>, i32), Cow<'a, str>); 2]>(topic.partitions.len())?;
-            budget.charge::<AlterReplicaLogDirPartitionResult>(topic.partitions.len())?;
             charge_name(&topic.name, topic.partitions.len(), budget)?;
             for index in &topic.partitions {
                 wanted.insert((topic.name.clone(), index), directory.path.clone());

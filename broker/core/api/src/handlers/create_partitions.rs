@@ -6,7 +6,7 @@ use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_partitions::decide_create_partitions;
 use ottla_wire::create_partitions_response::CreatePartitionsTopicResult;
-use ottla_wire::{Budget, CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode};
+use ottla_wire::{CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode};
 
 use crate::call::topics::{self, Occurrence};
 use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, error_fields, millis};
@@ -18,16 +18,14 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &CreatePartitionsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
-    let all = request.topics.collect(budget)?;
-    let occurrences = topics::occurrences(&all, |topic| &topic.name, budget)?;
+    let all: Vec<_> = request.topics.iter().collect();
+    let occurrences = topics::occurrences(&all, |topic| &topic.name);
     let mut refused: Vec<(String, Refusal)> = Vec::new();
     let mut topics = Vec::new();
     for (topic, occurrence) in all.into_iter().zip(occurrences) {
         if occurrence != Occurrence::Only {
             if occurrence == Occurrence::FirstOfMany {
-                budget.charge::<(String, Refusal)>(1)?;
                 let refusal = Refusal::new(ErrorCode::InvalidRequest, "Duplicate topic name.");
                 refused.push((topic.name.into_owned(), refusal));
             }

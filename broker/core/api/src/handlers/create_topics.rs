@@ -10,7 +10,7 @@ use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_topics::{decide_create_topics, refused};
 use ottla_metadata::decide::protection::is_reserved;
 use ottla_wire::create_topics_response::CreatableTopicResult;
-use ottla_wire::{Budget, CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
+use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
 use crate::call::topics::{self, Occurrence};
 use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, millis};
@@ -26,16 +26,14 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &CreateTopicsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
-    let all = request.topics.collect(budget)?;
-    let occurrences = topics::occurrences(&all, |topic| &topic.name, budget)?;
+    let all: Vec<_> = request.topics.iter().collect();
+    let occurrences = topics::occurrences(&all, |topic| &topic.name);
     let may_create_all = context.allows_quietly(Operation::Create, Resource::Cluster);
     let (mut topics, mut results, mut hidden) = (Vec::new(), Vec::new(), BTreeSet::new());
     for (topic, occurrence) in all.into_iter().zip(occurrences) {
         if occurrence != Occurrence::Only {
             if occurrence == Occurrence::FirstOfMany {
-                budget.charge::<CreatableTopicResult<'_>>(1)?;
                 let message = "Duplicate topic name.";
                 results.push(refused(&topic.name, Refusal::new(ErrorCode::InvalidRequest, message)));
             }
@@ -53,7 +51,6 @@ pub(crate) fn handle(
             continue;
         }
         if !context.allows_quietly(Operation::DescribeConfigs, resource) {
-            budget.charge::<[String; 2]>(1)?;
             hidden.insert(topic.name.clone().into_owned());
         }
         topics.push(topic);

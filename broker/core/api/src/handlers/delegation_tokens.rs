@@ -19,7 +19,7 @@ use ottla_sasl::TokenKey;
 use ottla_vocabulary::{Principal, Timestamp};
 use ottla_wire::describe_delegation_token_response::{DescribedDelegationToken, DescribedDelegationTokenRenewer};
 use ottla_wire::{
-    ApiKey, Budget, CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenRequest,
+    ApiKey, CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenRequest,
     DescribeDelegationTokenResponse, ErrorCode, ExpireDelegationTokenRequest, ExpireDelegationTokenResponse,
     RenewDelegationTokenRequest, RenewDelegationTokenResponse,
 };
@@ -53,7 +53,6 @@ pub(crate) fn create(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &CreateDelegationTokenRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let requester = context.peer.principal.clone();
     let owner = match request.owner_principal_name.as_deref() {
@@ -63,7 +62,6 @@ pub(crate) fn create(
     if owner != requester && !context.allows(Operation::CreateTokens, Resource::User(&owner.to_string())) {
         return created(context.head, Err(ErrorCode::DelegationTokenAuthorizationFailed)).map(Decided::from);
     }
-    budget.charge::<Principal>(request.renewers.len())?;
     let renewers =
         request.renewers.iter().map(|one| Principal::new(&one.principal_type, &one.principal_name)).collect();
     let password = context.peer.password();
@@ -102,12 +100,10 @@ pub(crate) fn expire(
 pub(crate) fn describe(
     context: &Context<'_>,
     request: &DescribeDelegationTokenRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Encoded, Failure> {
     let Some(config) = &context.view.config.tokens else {
         return described(context.head, ErrorCode::DelegationTokenAuthDisabled, Vec::new());
     };
-    budget.charge::<Principal>(request.owners.as_ref().map_or(0, |owners| owners.len()))?;
     let owners: Option<BTreeSet<Principal>> = request.owners.as_ref().map(|owners| {
         owners.iter().map(|owner| Principal::new(&owner.principal_type, &owner.principal_name)).collect()
     });

@@ -7,24 +7,17 @@ use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{Offset, PartitionIndex};
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
-use ottla_wire::{Budget, DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode};
+use ottla_wire::{DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode};
 
 use crate::call::{
     Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, Target, TopicWork, millis,
     topics,
 };
 
-pub(crate) fn handle<'a>(
-    apis: &Arc<Apis>,
-    context: &Context<'a>,
-    request: &DeleteRecordsRequest<'a>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &DeleteRecordsRequest<'a>) -> Answered {
     let mut topics: Vec<TopicWork<'a, Job<Offset>>> = Vec::new();
     let mut targets = Vec::new();
     for topic in &request.topics {
-        budget.charge::<TopicWork<'_, ()>>(1)?;
-        budget.charge::<PartitionWork<Job<Offset>>>(topic.partitions.len())?;
         let known = topics::of_name(context, Operation::Delete, &topic.name);
         let partitions = topic.partitions.iter().map(|partition| {
             let index = PartitionIndex(partition.partition_index);

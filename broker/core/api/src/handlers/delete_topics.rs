@@ -10,7 +10,7 @@ use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::delete_topics::decide_delete_topics;
 use ottla_vocabulary::{TopicId, Uuid};
 use ottla_wire::delete_topics_response::DeletableTopicResult;
-use ottla_wire::{Budget, DeleteTopicsRequest, DeleteTopicsResponse, ErrorCode};
+use ottla_wire::{DeleteTopicsRequest, DeleteTopicsResponse, ErrorCode};
 
 use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, millis};
 
@@ -32,11 +32,10 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &DeleteTopicsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     // The node's own image may lag behind the controller's, and a client takes "unknown topic" for "deleted".
-    let topics = controller.decide(context.view.config, |cluster, _| resolve(context, cluster.image, request, budget));
-    let mut topics = topics.ok_or(Failure::NoController)??;
+    let topics = controller.decide(context.view.config, |cluster, _| resolve(context, cluster.image, request));
+    let mut topics = topics.ok_or(Failure::NoController)?;
     let ids: Vec<TopicId> = topics.iter().filter(|topic| topic.refusal.is_none()).map(|topic| topic.id).collect();
     context.ensure_decided()?;
     let mut mutations = Mutations::of(context, STRICT_QUOTA);
@@ -61,12 +60,7 @@ pub(crate) fn handle(
 }
 
 /// Looks up and authorizes the requested topics.
-fn resolve(
-    context: &Context<'_>,
-    image: &Image,
-    request: &DeleteTopicsRequest<'_>,
-    budget: &mut Budget,
-) -> Result<Vec<Named>, Failure> {
+fn resolve(context: &Context<'_>, image: &Image, request: &DeleteTopicsRequest<'_>) -> Vec<Named> {
     let may_delete_all = context.allows_quietly(Operation::Delete, Resource::Cluster);
     let mut topics: Vec<Named> = Vec::new();
     let mut place_of = BTreeMap::new();
@@ -74,7 +68,6 @@ fn resolve(
     let by_either = request.topics.iter().map(|topic| (topic.name, topic.topic_id));
     // Depending on the version, one of the two lists is empty.
     for (name, id) in by_name.chain(by_either) {
-        budget.charge::<Named>(1)?;
         let named = find(context, image, may_delete_all, name, TopicId(id));
         if named.refusal.is_none() {
             let place = *place_of.entry(named.id).or_insert(topics.len());
@@ -85,7 +78,7 @@ fn resolve(
         }
         topics.push(named);
     }
-    Ok(topics)
+    topics
 }
 
 fn find(context: &Context<'_>, image: &Image, may_delete_all: bool, name: Option<Cow<'_, str>>, id: TopicId) -> Named {

@@ -10,27 +10,19 @@ use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{ProducerId, TopicName};
 use ottla_wire::describe_producers_request::TopicRequest;
 use ottla_wire::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
-use ottla_wire::{Budget, DescribeProducersRequest, DescribeProducersResponse, ErrorCode};
+use ottla_wire::{DescribeProducersRequest, DescribeProducersResponse, ErrorCode};
 
 use crate::call::topics::{self, Asked};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork};
 
-pub(crate) fn handle<'a>(
-    apis: &Arc<Apis>,
-    context: &Context<'a>,
-    request: &DescribeProducersRequest<'a>,
-    budget: &mut Budget,
-) -> Answered {
-    budget.charge::<Cow<'_, str>>(request.topics.len())?;
+pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &DescribeProducersRequest<'a>) -> Answered {
     let names: Vec<Cow<'a, str>> = request.topics.iter().map(|topic| topic.name).collect();
     let count = request.topics.iter().map(|topic| topic.partition_indexes.len()).sum();
-    let mut asked = Asked::with_capacity(count, budget)?;
+    let mut asked = Asked::with_capacity(count);
     request.topics.iter().enumerate().for_each(|(place, topic)| asked.add(place, &topic.partition_indexes));
-    let mut partitions = asked.once(|one, other| names[one].cmp(&names[other]), budget)?;
+    let mut partitions = asked.once(|one, other| names[one].cmp(&names[other]));
     let mut topics = Vec::new();
-    budget.charge::<PartitionWork<Job<()>>>(count)?;
     for (place, name) in names.into_iter().enumerate() {
-        budget.charge::<TopicWork<'_, ()>>(1)?;
         let known = match TopicName::new(&name) {
             Ok(_) => topics::of_name(context, Operation::Read, &name),
             Err(_) => Err(ErrorCode::InvalidTopicException),

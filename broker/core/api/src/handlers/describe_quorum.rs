@@ -7,7 +7,7 @@ use ottla_metadata::Image;
 use ottla_quorum::{Description, ReplicaState as Replica};
 use ottla_vocabulary::Uuid;
 use ottla_wire::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState, TopicData};
-use ottla_wire::{Budget, DescribeQuorumRequest, DescribeQuorumResponse, ErrorCode};
+use ottla_wire::{DescribeQuorumRequest, DescribeQuorumResponse, ErrorCode};
 
 use crate::call::{Context, Decided, Failure, Operation, Resource};
 
@@ -15,7 +15,6 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &DescribeQuorumRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let head = context.head;
     if !context.allows(Operation::Describe, Resource::Cluster) {
@@ -37,8 +36,6 @@ pub(crate) fn handle(
     };
     let mut topics = Vec::new();
     for topic in &request.topics {
-        budget.charge::<TopicData<'_>>(2)?;
-        budget.charge::<PartitionData<'_>>(topic.partitions.len())?;
         let partitions = topic.partitions.iter().map(|one| match &quorum {
             Some(quorum) if is_known => describe(head.version, quorum),
             None if is_known => failed(one.partition_index, ErrorCode::NotLeaderOrFollower),

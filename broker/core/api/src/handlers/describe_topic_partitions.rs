@@ -9,7 +9,7 @@ use ottla_vocabulary::{NodeId, TopicName};
 use ottla_wire::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
-use ottla_wire::{Budget, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, ErrorCode};
+use ottla_wire::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, ErrorCode};
 
 use crate::call::{Context, Encoded, Failure, OPERATIONS_OMITTED, Operation, Resource, topics};
 use crate::handlers::metadata::{ids, may_see, offline};
@@ -17,7 +17,6 @@ use crate::handlers::metadata::{ids, may_see, offline};
 pub(crate) fn handle<'a>(
     context: &Context<'a>,
     request: &DescribeTopicPartitionsRequest<'a>,
-    budget: &mut Budget,
 ) -> Result<Encoded, Failure> {
     let wants_all = request.topics.is_empty();
     let mut names: BTreeSet<Cow<'a, str>> = BTreeSet::new();
@@ -25,7 +24,6 @@ pub(crate) fn handle<'a>(
         let all = context.view.image.topics.iter().map(|topic| topic.name.as_str());
         names.extend(all.filter(|name| may_see(context, name)).map(Cow::Borrowed));
     } else {
-        budget.charge::<[Cow<'_, str>; 2]>(request.topics.len())?;
         names.extend(request.topics.iter().map(|topic| topic.name));
     }
     let (from_topic, from_partition) = match &request.cursor {

@@ -12,9 +12,6 @@ use ottla_wire::{Budget, ElectLeadersRequest, ElectLeadersResponse, ErrorCode};
 use crate::call::topics::charge_name;
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
-/// The maximum number of partitions in one request. Their results must fit into the minimum memory budget of a request.
-const PARTITIONS_MAX: usize = 20_000;
-
 /// The partitions that a request names, by topic.
 type Named = Vec<(String, Vec<PartitionIndex>)>;
 
@@ -28,9 +25,7 @@ pub(crate) fn handle(
     let named = request.topic_partitions.as_ref().map(|topics| {
         let mut named = Named::new();
         for topic in topics {
-            budget.charge::<(String, Vec<PartitionIndex>)>(1)?;
             charge_name(&topic.topic, topic.partitions.len(), budget)?;
-            budget.charge::<(PartitionIndex, Result<(), Refusal>)>(topic.partitions.len())?;
             named.push((topic.topic.into_owned(), topic.partitions.iter().map(PartitionIndex).collect()));
         }
         Ok::<_, Failure>(named)
@@ -39,10 +34,6 @@ pub(crate) fn handle(
     let refuse_all = |refusal| refuse(head, &refusal, named.as_deref().unwrap_or_default()).map(Decided::from);
     if !context.allows(Operation::Alter, Resource::Cluster) {
         return refuse_all(Refusal::of(ErrorCode::ClusterAuthorizationFailed));
-    }
-    if PARTITIONS_MAX < named.iter().flatten().map(|(_, partitions)| partitions.len()).sum() {
-        let message = format!("A request can name at most {PARTITIONS_MAX} partitions.");
-        return refuse_all(Refusal::new(ErrorCode::PolicyViolation, message));
     }
     let election = match request.election_type {
         0 => Election::Preferred,

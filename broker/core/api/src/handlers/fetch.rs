@@ -434,7 +434,6 @@ fn requested_partitions(
 ) -> Result<Vec<PartitionRequest>, Failure> {
     let mut asked = Vec::new();
     for topic in &request.topics {
-        budget.charge::<PartitionRequest>(topic.partitions.len())?;
         let key = key_of(context, topic.topic_id, &topic.topic, topic.partitions.len(), budget)?;
         asked.extend(topic.partitions.iter().map(|partition| PartitionRequest {
             place: Place { topic: key.clone(), partition: PartitionIndex(partition.partition) },
@@ -446,14 +445,13 @@ fn requested_partitions(
             last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch).max(LeaderEpoch::NONE),
         }));
     }
-    Ok(topics::once(asked, |one: &PartitionRequest, other| one.place.cmp(&other.place), budget)?)
+    Ok(topics::once(asked, |one: &PartitionRequest, other| one.place.cmp(&other.place)))
 }
 
 /// Returns the partitions to remove from the session.
 fn forgotten(context: &Context<'_>, request: &FetchRequest<'_>, budget: &mut Budget) -> Result<Vec<Place>, Failure> {
     let mut forgotten = Vec::new();
     for topic in &request.forgotten_topics_data {
-        budget.charge::<Place>(topic.partitions.len())?;
         let key = key_of(context, topic.topic_id, &topic.topic, topic.partitions.len(), budget)?;
         let partitions = topic.partitions.iter();
         forgotten.extend(partitions.map(|index| Place { topic: key.clone(), partition: PartitionIndex(index) }));

@@ -11,7 +11,7 @@ use ottla_vocabulary::TopicName;
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::find_coordinator_response::Coordinator;
-use ottla_wire::{Budget, ErrorCode, FindCoordinatorRequest, FindCoordinatorResponse};
+use ottla_wire::{ErrorCode, FindCoordinatorRequest, FindCoordinatorResponse};
 
 use crate::call::{Answered, Apis, Context, Operation, Resource, now, topics};
 use crate::handlers::auto_create;
@@ -26,12 +26,7 @@ const MANY: i16 = 4;
 /// The first version with the key type [`SHARE`].
 const WITH_SHARE: i16 = 6;
 
-pub(crate) fn handle<'a>(
-    apis: &Apis,
-    context: &Context<'a>,
-    request: &FindCoordinatorRequest<'a>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle<'a>(apis: &Apis, context: &Context<'a>, request: &FindCoordinatorRequest<'a>) -> Answered {
     let mut missing = Vec::new();
     let throttle_time_ms = context.head.throttle();
     let answer = if context.version() < MANY {
@@ -46,7 +41,6 @@ pub(crate) fn handle<'a>(
             ..FindCoordinatorResponse::default()
         }
     } else {
-        budget.charge::<Coordinator<'_>>(request.coordinator_keys.len())?;
         let found = request
             .coordinator_keys
             .iter()

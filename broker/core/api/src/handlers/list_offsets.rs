@@ -13,7 +13,7 @@ use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, Ti
 use ottla_waiting::{MaybeReady, before};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
-use ottla_wire::{Budget, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
+use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
 use crate::call::{
     Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork, topics,
@@ -28,24 +28,16 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// stands for it in a request.
 type Question = (LeaderEpoch, OffsetSpec, i64);
 
-pub(crate) fn handle<'a>(
-    apis: &Arc<Apis>,
-    context: &Context<'a>,
-    request: &ListOffsetsRequest<'a>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &ListOffsetsRequest<'a>) -> Answered {
     if request.previews_retention {
-        return retention::handle(apis, context, request, budget);
+        return retention::handle(apis, context, request);
     }
     let mut topics = Vec::new();
     // A search by time reads and decompresses a batch, so repeating a topic must not repeat the search.
     let mut searched = BTreeSet::new();
     for topic in &request.topics {
-        budget.charge::<TopicWork<'_, ()>>(1)?;
-        budget.charge::<PartitionWork<Job<Question>>>(topic.partitions.len())?;
         let known = topics::of_name(context, Operation::Describe, &topic.name);
         let mut seen = BTreeSet::new();
-        budget.charge::<(i32, [usize; 3])>(topic.partitions.len())?;
         let duplicates: BTreeSet<i32> =
             topic.partitions.iter().map(|one| one.partition_index).filter(|index| !seen.insert(*index)).collect();
         let partitions = topic.partitions.iter().map(|partition| {

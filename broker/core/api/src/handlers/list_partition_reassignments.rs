@@ -26,7 +26,6 @@ pub(crate) fn handle(
     let asked = request.topics.as_ref().map(|topics| {
         let mut asked = BTreeSet::new();
         for topic in topics {
-            budget.charge::<(String, PartitionIndex)>(topic.partition_indexes.len())?;
             charge_name(&topic.name, topic.partition_indexes.len(), budget)?;
             asked.extend(topic.partition_indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(index))));
         }

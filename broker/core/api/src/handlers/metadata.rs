@@ -14,7 +14,7 @@ use ottla_vocabulary::{NodeId, TopicId, TopicName};
 use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::metadata_request::MetadataRequestTopic;
 use ottla_wire::metadata_response::{MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic};
-use ottla_wire::{Array, Budget, ErrorCode, MetadataRequest, MetadataResponse};
+use ottla_wire::{Array, ErrorCode, MetadataRequest, MetadataResponse};
 
 use crate::call::routing::Leaders;
 use crate::call::{Answered, Apis, Context, MetadataKey, OPERATIONS_OMITTED, Operation, Resource, Submit, now, topics};
@@ -36,7 +36,6 @@ pub(crate) fn handle<'a>(
     apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &MetadataRequest<'a>,
-    budget: &mut Budget,
     submit: impl Submit,
 ) -> Answered {
     let (version, leaders) = (context.version(), &apis.leaders(context));
@@ -56,8 +55,7 @@ pub(crate) fn handle<'a>(
         }
         Some(asked) => {
             // Kafka removes duplicates too.
-            for topic in topics::once(asked.collect(budget)?, by_topic, budget)? {
-                budget.charge::<MetadataResponseTopic<'_>>(1)?;
+            for topic in topics::once(asked.iter().collect(), by_topic) {
                 found.push(look_up(context, request, topic, &mut missing));
             }
         }

@@ -8,7 +8,7 @@ use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex};
 use ottla_wire::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use ottla_wire::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
-use ottla_wire::{Budget, ErrorCode, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
+use ottla_wire::{ErrorCode, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use crate::call::{
     Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, Resource, TopicWork, topics,
@@ -21,13 +21,10 @@ pub(crate) fn handle<'a>(
     apis: &Arc<Apis>,
     context: &Context<'a>,
     request: &OffsetForLeaderEpochRequest<'a>,
-    budget: &mut Budget,
 ) -> Answered {
     let is_broker = context.allows_quietly(Operation::ClusterAction, Resource::Cluster);
     let mut topics = Vec::new();
     for topic in &request.topics {
-        budget.charge::<TopicWork<'_, ()>>(1)?;
-        budget.charge::<PartitionWork<Job<Question>>>(topic.partitions.len())?;
         let known = if is_broker {
             topics::find(context, &topic.topic)
         } else {

@@ -6,9 +6,8 @@ use ottla_metadata::decide::quotas::{Alteration, Results, decide_alter_quotas};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
 use ottla_quotas::{Entity, Filter, FilterError};
 use ottla_wire::{
-    AlterClientQuotasRequest, AlterClientQuotasResponse, Budget, DescribeClientQuotasRequest,
-    DescribeClientQuotasResponse, ErrorCode, alter_client_quotas_response as altered,
-    describe_client_quotas_response as described,
+    AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest, DescribeClientQuotasResponse,
+    ErrorCode, alter_client_quotas_response as altered, describe_client_quotas_response as described,
 };
 
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields};
@@ -56,9 +55,8 @@ pub(crate) fn alter(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterClientQuotasRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
-    let (alterations, head) = (alterations(request, budget)?, context.head);
+    let (alterations, head) = (alterations(request), context.head);
     let refuse_all = |refusal: Refusal| {
         let results = alterations.iter().map(|alteration| (alteration.entity.clone(), Err(refusal.clone())));
         encode(head, &results.collect()).map(Decided::from)
@@ -85,15 +83,10 @@ pub(crate) fn alter(
     }))
 }
 
-fn alterations(request: &AlterClientQuotasRequest<'_>, budget: &mut Budget) -> Result<Vec<Alteration>, Failure> {
-    let alterations = request.entries.iter().map(|entry| {
-        budget.charge::<Alteration>(1)?;
-        budget.charge::<(String, Option<String>)>(entry.entity.len())?;
-        budget.charge::<(String, Option<f64>)>(entry.ops.len())?;
-        Ok(Alteration {
-            entity: entry.entity.iter().map(|part| (part.entity_type, part.entity_name)).collect(),
-            changes: entry.ops.iter().map(|op| (op.key.into_owned(), (!op.remove).then_some(op.value))).collect(),
-        })
+fn alterations(request: &AlterClientQuotasRequest<'_>) -> Vec<Alteration> {
+    let alterations = request.entries.iter().map(|entry| Alteration {
+        entity: entry.entity.iter().map(|part| (part.entity_type, part.entity_name)).collect(),
+        changes: entry.ops.iter().map(|op| (op.key.into_owned(), (!op.remove).then_some(op.value))).collect(),
     });
     alterations.collect()
 }

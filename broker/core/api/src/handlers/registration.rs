@@ -3,14 +3,13 @@
 //! node calls it directly instead.
 
 use ottla_controller::{Controller, Replied};
+use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::heartbeat::HeartbeatReply;
 use ottla_metadata::decide::producer_ids::ProducerIdBlock;
-use ottla_metadata::decide::{Record, Refusal};
 use ottla_vocabulary::{BrokerEpoch, NodeId};
-use ottla_wire::assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData};
 use ottla_wire::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AssignReplicasToDirsRequest, AssignReplicasToDirsResponse,
-    BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse, Budget,
+    BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
     ControllerRegistrationRequest, ControllerRegistrationResponse, ErrorCode, Message,
 };
 
@@ -56,15 +55,7 @@ pub(crate) fn assign_directories(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &AssignReplicasToDirsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
-    for directory in &request.directories {
-        budget.charge::<DirectoryData<'_>>(1)?;
-        for topic in &directory.topics {
-            budget.charge::<TopicData<'_>>(1)?;
-            budget.charge::<(PartitionData, Record)>(topic.partitions.len())?;
-        }
-    }
     reply(controller, context, NodeId(request.broker_id), directories_assigned, |controller| {
         controller.assign_directories(context.view.config, request, context.now)
     })

@@ -13,7 +13,7 @@ use ottla_metadata::decide::{RECORDS_MAX, Refusal};
 use ottla_wire::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
 use ottla_wire::describe_user_scram_credentials_response::{CredentialInfo, DescribeUserScramCredentialsResult};
 use ottla_wire::{
-    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, Budget, DescribeUserScramCredentialsRequest,
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, DescribeUserScramCredentialsRequest,
     DescribeUserScramCredentialsResponse, ErrorCode,
 };
 
@@ -22,7 +22,6 @@ use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource,
 pub(crate) fn describe<'a>(
     context: &Context<'a>,
     request: &DescribeUserScramCredentialsRequest<'a>,
-    budget: &mut Budget,
 ) -> Result<Encoded, Failure> {
     if !context.allows(Operation::Describe, Resource::Cluster) {
         let code = ErrorCode::ClusterAuthorizationFailed;
@@ -50,7 +49,6 @@ pub(crate) fn describe<'a>(
         Some(users) => {
             // Count the occurrences of each user, because a repeated user is refused.
             let mut counts: BTreeMap<Cow<'a, str>, usize> = BTreeMap::new();
-            budget.charge::<(Cow<'a, str>, usize)>(users.len())?;
             users.iter().for_each(|user| *counts.entry(user.name).or_default() += 1);
             let describe = |(user, count): (Cow<'a, str>, usize)| match known.get(&*user) {
                 _ if 1 < count => refused(
@@ -94,10 +92,8 @@ pub(crate) fn alter(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterUserScramCredentialsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
-    let (deletions, upsertions) = (request.deletions.collect(budget)?, request.upsertions.collect(budget)?);
-    budget.charge::<(String, Result<(), Refusal>)>(deletions.len() + upsertions.len())?;
+    let (deletions, upsertions) = (Vec::from_iter(&request.deletions), Vec::from_iter(&request.upsertions));
     let names = deletions.iter().map(|one| &one.name).chain(upsertions.iter().map(|one| &one.name));
     let all = |refusal: &Refusal| names.clone().map(|name| (name.to_string(), Err(refusal.clone()))).collect();
     let head = context.head;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_share_state::{Reply, Request, ShareKey, ShareState};
 use ottla_vocabulary::{GroupId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 use ottla_wire::{
-    Budget, DeleteShareGroupStateRequest, ErrorCode, InitializeShareGroupStateRequest, ReadShareGroupStateRequest,
+    DeleteShareGroupStateRequest, ErrorCode, InitializeShareGroupStateRequest, ReadShareGroupStateRequest,
     ReadShareGroupStateSummaryRequest, WriteShareGroupStateRequest, delete_share_group_state_response,
     initialize_share_group_state_response, read_share_group_state_response, read_share_group_state_summary_response,
     write_share_group_state_response,
@@ -24,11 +24,9 @@ macro_rules! handler {
             apis: &Arc<Apis>,
             context: &Context<'_>,
             request: &$request<'_>,
-            budget: &mut Budget,
         ) -> Answered {
             let (group, mut requests) = (GroupId::new(&request.group_id), Vec::new());
             for topic in &request.topics {
-                budget.charge::<(ShareKey, Request, Reply)>(topic.partitions.len())?;
                 for $asked in &topic.partitions {
                     let (topic_id, partition) = (TopicId(topic.topic_id), PartitionIndex($asked.partition));
                     requests.push((ShareKey { group: group.clone(), topic_id, partition }, $translated));

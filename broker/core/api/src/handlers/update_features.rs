@@ -6,7 +6,7 @@ use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::features::{FeatureUpdate, UpgradeType};
 use ottla_wire::update_features_response::UpdatableFeatureResult;
-use ottla_wire::{Budget, ErrorCode, UpdateFeaturesRequest, UpdateFeaturesResponse};
+use ottla_wire::{ErrorCode, UpdateFeaturesRequest, UpdateFeaturesResponse};
 
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
@@ -14,13 +14,12 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &UpdateFeaturesRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     if !context.allows(Operation::Alter, Resource::Cluster) {
         let refusal = Refusal::of(ErrorCode::ClusterAuthorizationFailed);
         return encode(context.head, &[], Some(&refusal)).map(Decided::from);
     }
-    let updates = request.feature_updates.collect(budget)?.into_iter().map(|update| {
+    let updates = request.feature_updates.iter().map(|update| {
         // Version 0 has only a flag that allows downgrades.
         let upgrade = match (context.version(), update.allow_downgrade) {
             (0, true) => UpgradeType::SafeDowngrade,

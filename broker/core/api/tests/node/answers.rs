@@ -16,7 +16,7 @@ use ottla_wire::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchReque
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::*;
 
-use crate::world::{Came, World, batch, read};
+use crate::world::{World, batch, read};
 
 #[test]
 fn metadata_describes_a_repeated_topic_once() {
@@ -78,10 +78,11 @@ fn describe_configs_limits_the_size_of_its_response() {
     let again = vec![resource(4, "1".into()); 10_000];
     let topic_again = vec![resource(2, "topic-0".into()); 10_000];
     for resources in [again, topic_again, groups(10_000)] {
-        match world.send(&everything(resources), 4) {
-            Came::Close(close) => assert!(close.to_string().contains("DescribeConfigs"), "{close}"),
-            _ => panic!("an answer without an end"),
-        }
+        let bytes = world.ask(&everything(resources), 4);
+        assert!(bytes.len() < 8 << 20, "a response of {} bytes", bytes.len());
+        let results = read::<DescribeConfigsResponse<'_>>(&bytes, 4).results;
+        let codes = Vec::from_iter(results.iter().map(|result| ErrorCode::from_code(result.error_code)));
+        assert_eq!((codes.len(), codes[0], codes[9999]), (10_000, ErrorCode::None, ErrorCode::PolicyViolation));
     }
 }
 

@@ -33,5 +33,6 @@ mod telemetry;
 mod throttle;
 mod transactions;
 mod versions;
+mod wide;
 mod world;
 mod zones;

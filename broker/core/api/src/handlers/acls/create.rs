@@ -6,7 +6,7 @@ use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::create_acls::decide_create_acls;
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::create_acls_response::AclCreationResult;
-use ottla_wire::{Budget, CreateAclsRequest, CreateAclsResponse};
+use ottla_wire::{CreateAclsRequest, CreateAclsResponse};
 
 use super::refusal;
 use crate::call::{Context, Decided, Encoded, Failure, Head};
@@ -15,10 +15,8 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &CreateAclsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let (head, count) = (context.head, request.creations.len());
-    budget.charge::<(Rule, AclCreationResult<'_>)>(count)?;
     if let Some(refusal) = refusal(context, Operation::Alter) {
         return encode(head, count, &Err(refusal)).map(Decided::from);
     }

@@ -6,7 +6,7 @@ use ottla_metadata::decide::delete_acls::{Selected, decide_delete_acls};
 use ottla_metadata::decide::{RECORDS_MAX, Refusal};
 use ottla_wire::delete_acls_request::DeleteAclsFilter;
 use ottla_wire::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
-use ottla_wire::{Budget, DeleteAclsRequest, DeleteAclsResponse, ErrorCode};
+use ottla_wire::{DeleteAclsRequest, DeleteAclsResponse, ErrorCode};
 
 use super::refusal;
 use crate::call::{Context, Decided, Encoded, Failure, Head, error_fields};
@@ -15,10 +15,8 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &DeleteAclsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let (head, count) = (context.head, request.filters.len());
-    budget.charge::<(Filter, DeleteAclsFilterResult<'_>)>(count)?;
     let refusal = refusal(context, Operation::Alter).or_else(|| {
         // Each filter can scan all rules, and blocks the controller while it does.
         let message = format!("A request can have at most {RECORDS_MAX} filters.");

@@ -19,7 +19,7 @@ use ottla_metadata::image::{Resource, ResourceType, Settings};
 use ottla_wire::alter_configs_request::AlterableConfig as WholeConfig;
 use ottla_wire::incremental_alter_configs_request::AlterableConfig;
 use ottla_wire::{
-    AlterConfigsRequest, AlterConfigsResponse, ApiKey, Budget, ErrorCode, IncrementalAlterConfigsRequest,
+    AlterConfigsRequest, AlterConfigsResponse, ApiKey, ErrorCode, IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 };
 
@@ -36,9 +36,8 @@ pub(crate) fn handle_incremental(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
-    let (recorded, refused) = sort_incremental(context, request, budget)?;
+    let (recorded, refused) = sort_incremental(context, request)?;
     let decision = controller.decide(context.view.config, |cluster, _| {
         decide_incremental_alter_configs(cluster, &recorded, request.validate_only, true)
     });
@@ -49,11 +48,10 @@ pub(crate) fn handle_incremental(
 pub(crate) fn sort_incremental(
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Sorted<Vec<ConfigChange>>, Failure> {
     let mut asked: Vec<(Resource, Checked<Vec<ConfigChange>>)> = Vec::new();
-    for resource in request.resources.collect(budget)? {
-        let configs = resource.configs.collect(budget)?;
+    for resource in &request.resources {
+        let configs: Vec<_> = resource.configs.iter().collect();
         let changes = changes_of(&configs);
         asked.push((Resource::new(ResourceType(resource.resource_type), resource.resource_name), changes));
     }
@@ -78,9 +76,8 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &AlterConfigsRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
-    let (recorded, refused) = sort(context, request, budget)?;
+    let (recorded, refused) = sort(context, request)?;
     let decision = controller.decide(context.view.config, |cluster, _| {
         decide_alter_configs(cluster, &recorded, request.validate_only, true)
     });
@@ -88,14 +85,10 @@ pub(crate) fn handle(
 }
 
 /// Validates each resource.
-pub(crate) fn sort(
-    context: &Context<'_>,
-    request: &AlterConfigsRequest<'_>,
-    budget: &mut Budget,
-) -> Result<Sorted<Settings>, Failure> {
+pub(crate) fn sort(context: &Context<'_>, request: &AlterConfigsRequest<'_>) -> Result<Sorted<Settings>, Failure> {
     let mut asked = Vec::new();
-    for resource in request.resources.collect(budget)? {
-        let configs = resource.configs.collect(budget)?;
+    for resource in &request.resources {
+        let configs: Vec<_> = resource.configs.iter().collect();
         let settings = settings_of(&configs);
         asked.push((Resource::new(ResourceType(resource.resource_type), resource.resource_name), settings));
     }

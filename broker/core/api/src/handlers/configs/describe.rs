@@ -4,44 +4,49 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use ottla_config::describe;
 use ottla_config::explain::Source;
 use ottla_config::key::Kind;
+use ottla_config::{describe, memory};
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_vocabulary::{TopicId, TopicName};
 use ottla_wire::describe_configs_request::DescribeConfigsResource;
 use ottla_wire::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
 };
-use ottla_wire::{Budget, DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode, WireError};
+use ottla_wire::{DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode};
 
 use super::{check_right, is_own_id};
-use crate::call::{self, Context, Encoded, Failure, Operation};
+use crate::call::{self, Apis, Context, Encoded, Failure, Operation, request_bytes_max};
 
 /// Kafka's type code for an unknown key.
 const KIND_UNKNOWN: i8 = 0;
-/// The memory limit for a response, not counting the first description of each existing topic, since the cluster's size
-/// bounds those. Any other resource, such as a group (which need not exist) or a repeated topic, takes a few bytes to
-/// request and thousands to describe. The limit is enough for 1,000 groups with documentation. Exceeding it closes the
-/// connection.
-const ANSWER_BYTES_MAX: usize = 8 << 20;
+/// The memory limit for a response, not counting the first description of each existing topic. Any other resource, such
+/// as a group (which need not exist) or a repeated topic, takes a few bytes to request and thousands to describe. The
+/// limit is enough for 1,000 groups with documentation.
+const OTHER_BYTES_MAX: usize = 8 << 20;
 
 type Described<'a> = DescribeConfigsResourceResult<'a>;
 type Undescribed = (ErrorCode, String);
 
 pub(crate) fn handle<'a>(
+    apis: &Apis,
     context: &Context<'a>,
     request: &DescribeConfigsRequest<'a>,
-    budget: &mut Budget,
 ) -> Result<Encoded, Failure> {
-    budget.charge::<[u8; 100]>(request.resources.len())?;
     let mut results = Vec::new();
-    let mut room = Budget::of(ANSWER_BYTES_MAX);
+    let (mut topics_room, mut others_room) = (request_bytes_max(context.view.config), OTHER_BYTES_MAX);
     let mut seen_topics = BTreeSet::new();
+    let mut refused = 0;
     for resource in &request.resources {
-        let described = describe_selected(context, request, &resource, budget)?;
-        if !is_new_topic(context, &resource, &mut seen_topics) {
-            charge(&mut room, &described)?;
+        let room = if is_new_topic(context, &resource, &mut seen_topics) { &mut topics_room } else { &mut others_room };
+        let described = if *room == 0 {
+            refused += 1;
+            Err((ErrorCode::PolicyViolation, "The response is full. Describe fewer resources at a time.".to_owned()))
+        } else {
+            describe_selected(context, request, &resource)
+        };
+        if let Ok(entries) = &described {
+            *room = room.saturating_sub(memory_of(entries));
         }
         let (code, message, configs) = match described {
             // Kafka sends an empty message here, not null.
@@ -55,6 +60,10 @@ pub(crate) fn handle<'a>(
             resource_name: resource.resource_name,
             configs: configs.into(),
         });
+    }
+    if 0 < refused {
+        let advice = if topics_room == 0 { format!("; raise {}", memory::LIMIT) } else { String::new() };
+        apis.log_refusal(context, &format!("its response has no room for {refused} of its resources{advice}"));
     }
     let throttle_time_ms = context.head.throttle();
     let answer = DescribeConfigsResponse { throttle_time_ms, results: results.into() };
@@ -78,17 +87,16 @@ fn describe_selected<'a>(
     context: &Context<'a>,
     request: &DescribeConfigsRequest<'a>,
     resource: &DescribeConfigsResource<'a>,
-    budget: &mut Budget,
-) -> Result<Result<Vec<Described<'a>>, Undescribed>, WireError> {
+) -> Result<Vec<Described<'a>>, Undescribed> {
     // An empty list means all keys, like null, because some clients cannot send null.
     let keys = resource.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
     let selection = Selection {
-        names: keys.map(|keys| keys.collect(budget)).transpose()?,
+        names: keys.map(Vec::from_iter),
         synonyms: request.include_synonyms,
         documentation: request.include_documentation && 3 <= context.version(),
     };
     let kind = ResourceType(resource.resource_type);
-    Ok(describe_one(context, &selection, kind, &resource.resource_name))
+    describe_one(context, &selection, kind, &resource.resource_name)
 }
 
 /// Returns whether the resource is an existing topic that the request has not listed before.
@@ -97,8 +105,8 @@ fn is_new_topic(context: &Context<'_>, resource: &DescribeConfigsResource<'_>, s
         && context.view.image.topics.by_text(&resource.resource_name).is_some_and(|topic| seen.insert(topic.id))
 }
 
-/// Charges the description of a resource: its structs and their strings.
-fn charge(room: &mut Budget, entries: &Result<Vec<Described<'_>>, Undescribed>) -> Result<(), WireError> {
+/// Returns the memory of a resource's description: its structs and their strings.
+fn memory_of(entries: &[Described<'_>]) -> usize {
     // Allocating a shorter string costs about this much.
     const TEXT_BYTES_MIN: usize = 32;
     let text = |text: Option<&str>| text.map_or(0, |text| text.len().max(TEXT_BYTES_MIN));
@@ -110,10 +118,7 @@ fn charge(room: &mut Budget, entries: &Result<Vec<Described<'_>>, Undescribed>) 
         let texts = text(Some(&entry.name)) + text(entry.value.as_deref()) + text(entry.documentation.as_deref());
         size_of::<Described<'_>>() + synonyms.sum::<usize>() + texts
     };
-    room.charge::<u8>(match entries {
-        Ok(entries) => entries.iter().map(of_entry).sum(),
-        Err((_, message)) => message.len(),
-    })
+    entries.iter().map(of_entry).sum()
 }
 
 fn describe_one<'a>(

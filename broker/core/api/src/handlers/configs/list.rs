@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use ottla_metadata::image::ResourceType;
 use ottla_wire::list_config_resources_response::ConfigResource;
-use ottla_wire::{Budget, ErrorCode, ListConfigResourcesRequest, ListConfigResourcesResponse};
+use ottla_wire::{ErrorCode, ListConfigResourcesRequest, ListConfigResourcesResponse};
 
 use crate::call::{Context, Encoded, Failure, Operation, Resource};
 
@@ -18,19 +18,16 @@ const TYPES: [ResourceType; 5] = [
     ResourceType::GROUP,
 ];
 
-pub(crate) fn handle<'a>(
-    context: &Context<'a>,
-    request: &ListConfigResourcesRequest<'a>,
-    budget: &mut Budget,
-) -> Result<Encoded, Failure> {
+pub(crate) fn handle<'a>(context: &Context<'a>, request: &ListConfigResourcesRequest<'a>) -> Result<Encoded, Failure> {
     let throttle_time_ms = context.head.throttle();
     let refuse = |code: ErrorCode| ListConfigResourcesResponse {
         throttle_time_ms,
         error_code: code.code(),
         ..ListConfigResourcesResponse::default()
     };
-    budget.charge::<[i8; 32]>(request.resource_types.len())?;
-    let mut types: BTreeSet<ResourceType> = request.resource_types.iter().map(ResourceType).collect();
+    // Unlike `collect`, `extend` does not buffer the repeated types.
+    let mut types = BTreeSet::new();
+    types.extend(request.resource_types.iter().map(ResourceType));
     if context.version() == 0 {
         types = BTreeSet::from([ResourceType::CLIENT_METRICS]);
     } else if types.is_empty() {

@@ -9,7 +9,7 @@ use ottla_groups::consumer::describe::{DescribedMember, Description};
 use ottla_groups::consumer::request::Refusal;
 use ottla_groups::{Reply, Request};
 use ottla_wire::consumer_group_describe_response::{Assignment, DescribedGroup, Member, TopicPartitions};
-use ottla_wire::{Budget, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ErrorCode};
+use ottla_wire::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ErrorCode};
 
 use super::{GroupReply, Groups, check_consumer_groups, describable, shortened};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED, Operation, Resource, now};
@@ -18,13 +18,8 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED,
 const CLASSIC_MEMBER: i8 = 0;
 const CONSUMER_MEMBER: i8 = 1;
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &ConsumerGroupDescribeRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    let (groups, asked) = describable(context, check_consumer_groups(context), &request.group_ids, budget)?;
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ConsumerGroupDescribeRequest<'_>) -> Answered {
+    let (groups, asked) = describable(context, check_consumer_groups(context), &request.group_ids);
     let operations = request.include_authorized_operations;
     if asked.is_empty() {
         return answer(context, groups, operations, Vec::new()).map(now);

@@ -4,12 +4,12 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_groups::consumer::change::{PartitionId, Partitions, by_topic};
+use ottla_groups::consumer::change::{Partitions, by_topic};
 use ottla_groups::consumer::request::{Answer, Heartbeat, JOIN, LEAVE, LEAVE_TEMPORARILY, Refusal, Resolved};
 use ottla_groups::{PatternError, Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId, Offset, PartitionIndex, TopicId};
 use ottla_wire::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
-use ottla_wire::{Budget, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, ErrorCode, WireError};
+use ottla_wire::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, ErrorCode};
 
 use super::{GroupReply, check_consumer_groups, may, partitions, shortened};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, OwnedContext, Resource, now};
@@ -20,12 +20,7 @@ const OWN_MEMBER_ID: i16 = 1;
 /// The rebalance timeout of a request that leaves it unchanged.
 const UNCHANGED: i32 = -1;
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &ConsumerGroupHeartbeatRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> Answered {
     if let Err(refusal) = authorize(context, request).and_then(|()| validate(context, request)) {
         return answer(context, Ok(refused(refusal))).map(now);
     }
@@ -34,7 +29,7 @@ pub(crate) fn handle(
     {
         return answer(context, Ok(refused(code.into()))).map(now);
     }
-    let heartbeat = read(context, request, budget)?;
+    let heartbeat = read(context, request);
     let (this, late) = (Arc::clone(apis), OwnedContext::of(context));
     let partition = partitions(context.view.image)(&heartbeat.group);
     let client = Some(context.peer.principal.clone());
@@ -105,20 +100,14 @@ fn validate(context: &Context<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) 
     }
 }
 
-fn read(
-    context: &Context<'_>,
-    request: &ConsumerGroupHeartbeatRequest<'_>,
-    budget: &mut Budget,
-) -> Result<Heartbeat, WireError> {
+fn read(context: &Context<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> Heartbeat {
     let topics = request.subscribed_topic_names.as_ref();
-    budget.charge::<String>(topics.map_or(0, |topics| topics.len()))?;
     let mut owned = Partitions::new();
     for topic in request.topic_partitions.iter().flatten() {
-        budget.charge::<PartitionId>(topic.partitions.len())?;
         owned.extend(topic.partitions.iter().map(|index| (TopicId(topic.topic_id), PartitionIndex(index))));
     }
     let text = |text: &Option<Cow<'_, str>>| text.as_deref().map(str::to_owned);
-    Ok(Heartbeat {
+    Heartbeat {
         group: GroupId::new(&request.group_id),
         member: MemberId::new(&request.member_id),
         epoch: request.member_epoch,
@@ -132,7 +121,7 @@ fn read(
         assignor: text(&request.server_assignor),
         owned: request.topic_partitions.is_some().then_some(owned),
         resolved: None,
-    })
+    }
 }
 
 /// Keeps the matching topics that the member may describe. They were found in the image that ended at `image_end`.

@@ -5,18 +5,13 @@ use std::sync::Arc;
 use ottla_audit::Action;
 use ottla_groups::{Reply, Request};
 use ottla_wire::delete_groups_response::DeletableGroupResult;
-use ottla_wire::{Budget, DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
+use ottla_wire::{DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
 
 use super::{GroupReply, Groups, named, partitions};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now};
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &DeleteGroupsRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    let (groups, asked) = named(context, Operation::Delete, &request.groups_names, budget)?;
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &DeleteGroupsRequest<'_>) -> Answered {
+    let (groups, asked) = named(context, Operation::Delete, &request.groups_names);
     context.ensure_decided()?;
     if asked.is_empty() {
         return answer(context, groups, Vec::new()).map(now);

@@ -9,7 +9,7 @@ use ottla_groups::describe::Description;
 use ottla_groups::events::LastRebalance;
 use ottla_groups::{Reply, Request};
 use ottla_wire::describe_groups_response::{DescribedGroup, DescribedGroupMember};
-use ottla_wire::{Budget, DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode};
+use ottla_wire::{DescribeGroupsRequest, DescribeGroupsResponse, ErrorCode};
 
 use super::{GroupReply, Groups, named};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED, Operation, Resource, now};
@@ -17,13 +17,8 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED,
 /// The first version in which a missing group is an error. Earlier versions report it as Dead.
 const GROUP_NOT_FOUND: i16 = 6;
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &DescribeGroupsRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    let (groups, asked) = named(context, Operation::Describe, &request.groups, budget)?;
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &DescribeGroupsRequest<'_>) -> Answered {
+    let (groups, asked) = named(context, Operation::Describe, &request.groups);
     let operations = request.include_authorized_operations;
     if asked.is_empty() {
         return answer(context, groups, operations, Vec::new()).map(now);

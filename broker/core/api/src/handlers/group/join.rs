@@ -7,24 +7,18 @@ use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
 use ottla_waiting::clipped;
 use ottla_wire::join_group_response::JoinGroupResponseMember;
-use ottla_wire::{Budget, ErrorCode, JoinGroupRequest, JoinGroupResponse};
+use ottla_wire::{ErrorCode, JoinGroupRequest, JoinGroupResponse};
 
 use super::{GroupReply, may};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, millis, now};
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &JoinGroupRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &JoinGroupRequest<'_>) -> Answered {
     let member = MemberId::new(&request.member_id);
     let authorized = may(context, Operation::Read, &request.group_id);
     if let Err(code) = authorized.and_then(|()| apis.held_groups.admit(context, &request.group_id)) {
         let member = if code == ErrorCode::GroupAuthorizationFailed { MemberId::new("") } else { member };
         return answer(context, member, Err(code)).map(now);
     }
-    budget.charge::<Protocol>(request.protocols.len())?;
     let protocols = request.protocols.iter();
     let protocols = protocols.map(|one| Protocol { name: one.name.into_owned(), metadata: one.metadata.into_owned() });
     // Version 0 uses the session timeout for both.

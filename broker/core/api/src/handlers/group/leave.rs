@@ -7,7 +7,7 @@ use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
 use ottla_waiting::clipped;
 use ottla_wire::leave_group_response::MemberResponse;
-use ottla_wire::{Budget, ErrorCode, LeaveGroupRequest, LeaveGroupResponse};
+use ottla_wire::{ErrorCode, LeaveGroupRequest, LeaveGroupResponse};
 
 use super::{GroupReply, may};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
@@ -15,19 +15,13 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 /// The first version with several members per request, each with its own result.
 const MANY_MEMBERS: i16 = 3;
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &LeaveGroupRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &LeaveGroupRequest<'_>) -> Answered {
     if let Err(code) = may(context, Operation::Read, &request.group_id) {
         return answer(context, Err(code)).map(now);
     }
     let members = if context.version() < MANY_MEMBERS {
         vec![Leaving { member: MemberId::new(&request.member_id), instance: None, reason: None }]
     } else {
-        budget.charge::<Leaving>(request.members.len())?;
         let members = request.members.iter().map(|one| Leaving {
             member: MemberId::new(&one.member_id),
             instance: one.group_instance_id.map(|instance| instance.into_owned()),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_groups::describe::Listed;
 use ottla_groups::{Reply, Request};
 use ottla_wire::list_groups_response::ListedGroup;
-use ottla_wire::{Budget, ErrorCode, ListGroupsRequest, ListGroupsResponse};
+use ottla_wire::{ErrorCode, ListGroupsRequest, ListGroupsResponse};
 
 use super::GroupReply;
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
@@ -21,13 +21,7 @@ pub(super) struct Filter {
     types: BTreeSet<String>,
 }
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &ListGroupsRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    budget.charge::<String>(request.states_filter.len() + request.types_filter.len())?;
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ListGroupsRequest<'_>) -> Answered {
     let filter = Filter {
         // Kafka lists one state of streams groups as "NotReady", but filters for it as "not_ready".
         states: request

@@ -28,7 +28,7 @@ use ottla_metadata::Image;
 use ottla_metadata::image::features::GROUP_VERSION;
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{GroupId, PartitionIndex};
-use ottla_wire::{Array, Budget, ErrorCode, WireError};
+use ottla_wire::{Array, ErrorCode};
 
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, topics};
 
@@ -76,22 +76,16 @@ type Groups = Vec<(String, Option<ErrorCode>)>;
 
 /// Returns all groups of a request, and separately the authorized ones. As in Kafka, a repeated group counts once; its
 /// description can be large.
-fn named(
-    context: &Context<'_>,
-    operation: Operation,
-    ids: &Array<'_, Cow<'_, str>>,
-    budget: &mut Budget,
-) -> Result<(Groups, Vec<GroupId>), WireError> {
+fn named(context: &Context<'_>, operation: Operation, ids: &Array<'_, Cow<'_, str>>) -> (Groups, Vec<GroupId>) {
     let (mut groups, mut asked) = (Groups::new(), Vec::new());
-    budget.charge::<(String, Option<ErrorCode>, GroupId)>(ids.len())?;
-    for id in topics::once(ids.collect(budget)?, Ord::cmp, budget)? {
+    for id in topics::once(ids.iter().collect(), Ord::cmp) {
         let refusal = may(context, operation, &id).err();
         if refusal.is_none() {
             asked.push(GroupId::new(&id));
         }
         groups.push((id.into_owned(), refusal));
     }
-    Ok((groups, asked))
+    (groups, asked)
 }
 
 /// Like [`named`], for describing consumer, share or streams groups. Also refuses an empty id, and all groups if their
@@ -100,14 +94,13 @@ fn describable(
     context: &Context<'_>,
     served: Result<(), ErrorCode>,
     ids: &Array<'_, Cow<'_, str>>,
-    budget: &mut Budget,
-) -> Result<(Groups, Vec<GroupId>), WireError> {
-    let (mut groups, mut asked) = named(context, Operation::Describe, ids, budget)?;
+) -> (Groups, Vec<GroupId>) {
+    let (mut groups, mut asked) = named(context, Operation::Describe, ids);
     for (id, refusal) in &mut groups {
         *refusal = served.err().or(*refusal).or(id.is_empty().then_some(ErrorCode::InvalidGroupId));
     }
     asked.retain(|id| served.is_ok() && !id.as_str().is_empty());
-    Ok((groups, asked))
+    (groups, asked)
 }
 
 /// Checks that the peer may perform the operation on a group.

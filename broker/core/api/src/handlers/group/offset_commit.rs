@@ -7,7 +7,7 @@ use ottla_groups::request::{Commit, Identity, OffsetCommit, Partition};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{Duration, GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, TopicId, Uuid};
 use ottla_wire::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
-use ottla_wire::{Budget, ErrorCode, OffsetCommitRequest, OffsetCommitResponse, WireError};
+use ottla_wire::{ErrorCode, OffsetCommitRequest, OffsetCommitResponse};
 
 use super::{GroupReply, may};
 use crate::call::topics::{has_partition, of_id, of_name};
@@ -49,14 +49,11 @@ impl Offsets {
         name: &str,
         id: TopicId,
         commits: impl ExactSizeIterator<Item = (PartitionIndex, Commit)>,
-        budget: &mut Budget,
-    ) -> Result<(), WireError> {
+    ) {
         let found = self.allowed.and_then(|()| match self.by_id {
             true => of_id(context, Operation::Read, id),
             false => of_name(context, Operation::Read, name),
         });
-        budget.charge::<Topic>(1)?;
-        budget.charge::<(PartitionIndex, Option<ErrorCode>, Partition, Commit)>(commits.len())?;
         let mut partitions = Vec::with_capacity(commits.len());
         for (index, commit) in commits {
             let known = found.and_then(|topic| has_partition(topic, index).map(|()| topic));
@@ -67,7 +64,6 @@ impl Offsets {
             }
         }
         self.topics.push(Topic { name: name.to_owned(), id: id.0, partitions });
-        Ok(())
     }
 
     /// Returns the topics for the answer, and the offsets for the coordinator.
@@ -76,12 +72,7 @@ impl Offsets {
     }
 }
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &OffsetCommitRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &OffsetCommitRequest<'_>) -> Answered {
     let mut read = Offsets::new(may(context, Operation::Read, &request.group_id), BY_ID <= context.version());
     for topic in &request.topics {
         let commits = topic.partitions.iter().map(|partition| {
@@ -92,7 +83,7 @@ pub(crate) fn handle(
             };
             (PartitionIndex(partition.partition_index), commit)
         });
-        read.add(context, &topic.name, TopicId(topic.topic_id), commits, budget)?;
+        read.add(context, &topic.name, TopicId(topic.topic_id), commits);
     }
     context.ensure_decided()?;
     let (topics, offsets) = read.finish();

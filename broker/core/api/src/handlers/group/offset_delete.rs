@@ -7,7 +7,7 @@ use ottla_groups::request::Partition;
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicId};
 use ottla_wire::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
-use ottla_wire::{Budget, ErrorCode, OffsetDeleteRequest, OffsetDeleteResponse};
+use ottla_wire::{ErrorCode, OffsetDeleteRequest, OffsetDeleteResponse};
 
 use super::offset_commit::code_at;
 use super::{GroupReply, may};
@@ -17,19 +17,12 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, 
 /// The request's topics, with the errors that are known without the coordinator.
 type Topics = Vec<(String, Vec<(PartitionIndex, Option<ErrorCode>)>)>;
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &OffsetDeleteRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &OffsetDeleteRequest<'_>) -> Answered {
     if let Err(code) = may(context, Operation::Delete, &request.group_id) {
         return answer(context, Topics::new(), Err(code)).map(now);
     }
     let (mut topics, mut wanted) = (Topics::new(), Vec::new());
     for topic in &request.topics {
-        budget.charge::<(String, Vec<u8>)>(1)?;
-        budget.charge::<(PartitionIndex, Option<ErrorCode>, Partition)>(topic.partitions.len())?;
         let found = of_name(context, Operation::Read, &topic.name);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for partition in &topic.partitions {

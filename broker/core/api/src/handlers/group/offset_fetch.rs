@@ -11,7 +11,7 @@ use ottla_wire::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions, OffsetFetchResponseTopic,
     OffsetFetchResponseTopics,
 };
-use ottla_wire::{Array, Budget, ErrorCode, OffsetFetchRequest, OffsetFetchResponse, WireError};
+use ottla_wire::{Array, ErrorCode, OffsetFetchRequest, OffsetFetchResponse};
 
 use super::{GroupReply, may};
 use crate::call::topics::{self, Asked};
@@ -58,13 +58,8 @@ struct Topic {
     partitions: Vec<PartitionIndex>,
 }
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &OffsetFetchRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    let (groups, questions) = read(context, request, budget)?;
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &OffsetFetchRequest<'_>) -> Answered {
+    let (groups, questions) = read(context, request);
     if questions.is_empty() {
         return answer(context, groups, Vec::new()).map(now);
     }
@@ -78,35 +73,28 @@ pub(crate) fn handle(
 }
 
 /// Returns the groups of the request, and the queries for those that the peer may describe.
-pub(super) fn read(
-    context: &Context<'_>,
-    request: &OffsetFetchRequest<'_>,
-    budget: &mut Budget,
-) -> Result<(Vec<Group>, Vec<Question>), WireError> {
+pub(super) fn read(context: &Context<'_>, request: &OffsetFetchRequest<'_>) -> (Vec<Group>, Vec<Question>) {
     let (mut groups, mut questions) = (Vec::new(), Vec::new());
     if context.version() < MANY_GROUPS {
         let named = request.topics.as_ref();
         let named = named.map(|named| named.iter().map(|topic| (topic.name, Uuid::ZERO, topic.partition_indexes)));
-        budget.charge::<Group>(1)?;
-        groups.push(ask(context, &request.group_id, ADMINISTRATOR, named, &mut questions, budget)?);
+        groups.push(ask(context, &request.group_id, ADMINISTRATOR, named, &mut questions));
     } else {
-        budget.charge::<Cow<'_, str>>(request.groups.len())?;
         let ids: Vec<Cow<'_, str>> = request.groups.iter().map(|group| group.group_id).collect();
         // A repeated group is answered once, because it can have many offsets.
-        let is_again = topics::repeated(&ids, Ord::cmp, budget)?;
+        let is_again = topics::repeated(&ids, Ord::cmp);
         for (group, is_again) in request.groups.iter().zip(is_again) {
             if is_again {
                 continue;
             }
-            budget.charge::<(Group, Question)>(1)?;
             let named = group.topics.as_ref();
             let named =
                 named.map(|named| named.iter().map(|topic| (topic.name, topic.topic_id, topic.partition_indexes)));
             let requester = (group.member_id.as_deref().map(MemberId::new), group.member_epoch);
-            groups.push(ask(context, &group.group_id, requester, named, &mut questions, budget)?);
+            groups.push(ask(context, &group.group_id, requester, named, &mut questions));
         }
     }
-    Ok((groups, questions))
+    (groups, questions)
 }
 
 /// Reads the part of the request for one group, and adds its query to `questions`.
@@ -116,15 +104,13 @@ fn ask<'a>(
     requester: Requester,
     named: Option<impl Iterator<Item = (Cow<'a, str>, Uuid, Array<'a, i32>)> + Clone>,
     questions: &mut Vec<Question>,
-    budget: &mut Budget,
-) -> Result<Group, WireError> {
+) -> Group {
     let refusal = may(context, Operation::Describe, id).err();
     let is_everything = named.is_none();
     let count = named.iter().flat_map(Clone::clone).map(|(_, _, partitions)| partitions.len()).sum();
-    let mut asked = Asked::with_capacity(count, budget)?;
+    let mut asked = Asked::with_capacity(count);
     let mut topics = Vec::new();
     for (place, (name, id, partitions)) in named.into_iter().flatten().enumerate() {
-        budget.charge::<Topic>(1)?;
         asked.add(place, &partitions);
         topics.push(Topic { name: name.into_owned(), id, refusal: None, partitions: Vec::new() });
     }
@@ -133,8 +119,7 @@ fn ask<'a>(
         let (one, other): (&Topic, &Topic) = (&topics[one], &topics[other]);
         (one.id, &one.name).cmp(&(other.id, &other.name))
     };
-    let mut places = asked.once(by_topic, budget)?;
-    budget.charge::<(Partition, PartitionIndex)>(count)?;
+    let mut places = asked.once(by_topic);
     let mut wanted = Vec::new();
     for (place, asked) in topics.iter_mut().enumerate() {
         asked.partitions.extend(places.of_topic(place));
@@ -154,7 +139,7 @@ fn ask<'a>(
             requester,
         });
     }
-    Ok(Group { id: id.to_owned(), refusal, topics: (!is_everything).then_some(topics) })
+    Group { id: id.to_owned(), refusal, topics: (!is_everything).then_some(topics) }
 }
 
 /// Resolves a requested topic. A named topic need not exist, because offsets can outlive their topic.

@@ -5,17 +5,12 @@ use std::sync::Arc;
 use ottla_groups::request::{Identity, Sync, Synced};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId};
-use ottla_wire::{Budget, ErrorCode, SyncGroupRequest, SyncGroupResponse};
+use ottla_wire::{ErrorCode, SyncGroupRequest, SyncGroupResponse};
 
 use super::{GroupReply, may};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &SyncGroupRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &SyncGroupRequest<'_>) -> Answered {
     // From version 5 on, a member must send the protocol type and name that it expects (KIP-559).
     let lacks_protocol = 5 <= context.version() && (request.protocol_type.is_none() || request.protocol_name.is_none());
     let refusal = if lacks_protocol {
@@ -26,7 +21,6 @@ pub(crate) fn handle(
     if let Err(code) = refusal {
         return answer(context, Err(code)).map(now);
     }
-    budget.charge::<(MemberId, Vec<u8>)>(request.assignments.len())?;
     let group = GroupId::new(&request.group_id);
     let assignments = request.assignments.iter();
     let assignments = assignments.map(|one| (MemberId::new(&one.member_id), one.assignment.into_owned()));

@@ -11,7 +11,7 @@ use ottla_metadata::Image;
 use ottla_vocabulary::{Instant, NodeId, Now, Principal, Timestamp};
 use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_wire::{
-    ApiKey, Budget, ListGroupsResponse, Message, OffsetFetchRequest, OffsetFetchResponse, Reader, ResponseHeader,
+    ApiKey, ListGroupsResponse, Message, OffsetFetchRequest, OffsetFetchResponse, Reader, ResponseHeader,
 };
 
 use super::*;
@@ -69,7 +69,7 @@ fn fetch(version: i16, authorizer: &dyn Authorizer, told: ErrorCode) -> (ErrorCo
     let request =
         OffsetFetchRequest { group_id: "g".into(), topics: Some(vec![topic].into()), ..OffsetFetchRequest::default() };
     let encoded = with_context(ApiKey::OffsetFetch, version, authorizer, |context| {
-        let (groups, questions) = offset_fetch::read(context, &request, &mut Budget::of(1 << 20)).unwrap();
+        let (groups, questions) = offset_fetch::read(context, &request);
         let replies = questions.iter().map(|_| Err(told)).collect();
         offset_fetch::answer(context, groups, replies).unwrap()
     });

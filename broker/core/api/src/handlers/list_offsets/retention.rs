@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use ottla_commit_log::retain::RetentionPreview;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
-use ottla_vocabulary::{Offset, PartitionIndex, TopicId};
+use ottla_vocabulary::{Offset, PartitionIndex};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
-use ottla_wire::{Budget, ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
+use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
 
 use crate::call::{
     Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork, topics,
@@ -23,18 +23,11 @@ struct Limits(i64, i64);
 /// The result for one partition; `None` if records are in tiered storage.
 type Outcome = Job<Option<RetentionPreview>>;
 
-pub(super) fn handle<'a>(
-    apis: &Arc<Apis>,
-    context: &Context<'a>,
-    request: &ListOffsetsRequest<'a>,
-    budget: &mut Budget,
-) -> Answered {
+pub(super) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &ListOffsetsRequest<'a>) -> Answered {
     let mut topics = Vec::new();
     // A preview visits all segments of a log, so repeating a partition must not repeat it.
     let mut seen = BTreeSet::new();
     for topic in &request.topics {
-        budget.charge::<TopicWork<'_, ()>>(1)?;
-        budget.charge::<(PartitionWork<Outcome>, [(TopicId, PartitionIndex); 2])>(topic.partitions.len())?;
         let known = topics::of_name(context, Operation::DescribeConfigs, &topic.name);
         let partitions = topic.partitions.iter().map(|partition| {
             let index = PartitionIndex(partition.partition_index);

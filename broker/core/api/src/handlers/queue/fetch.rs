@@ -111,7 +111,6 @@ fn partitions(request: &ShareFetchRequest<'_>, budget: &mut Budget) -> Result<(N
         }
     }
     for topic in &request.forgotten_topics_data {
-        budget.charge::<Place>(topic.partitions.len())?;
         forgotten.extend(topic.partitions.iter().map(|index| (TopicId(topic.topic_id), PartitionIndex(index))));
     }
     Ok((named, forgotten))

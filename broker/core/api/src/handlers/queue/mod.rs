@@ -82,7 +82,6 @@ impl Named {
         may_renew: bool,
         budget: &mut Budget,
     ) -> Result<(), Failure> {
-        budget.charge::<(Place, Acknowledgements, ottla_wire::share_fetch_response::PartitionData<'_>)>(1)?;
         let entry = self.0.entry(place).or_insert_with(|| Ok(Acknowledgements::default()));
         for (first, last, types) in batches {
             let Ok(acknowledgements) = entry else { break };

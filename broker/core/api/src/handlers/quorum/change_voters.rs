@@ -10,7 +10,7 @@ use ottla_quorum::{Endpoint, ReplicaKey, Voter};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId};
 use ottla_wire::update_raft_voter_response::CurrentLeader;
 use ottla_wire::{
-    AddRaftVoterRequest, AddRaftVoterResponse, Budget, ErrorCode, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
+    AddRaftVoterRequest, AddRaftVoterResponse, ErrorCode, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
     UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
 
@@ -21,13 +21,12 @@ pub(crate) fn add(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &AddRaftVoterRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let encode = |head: Head, refusal: Option<&Refusal>| {
         let (error_code, error_message) = error_fields(refusal);
         head.encode(&AddRaftVoterResponse { throttle_time_ms: head.throttle(), error_code, error_message })
     };
-    let endpoints = request.listeners.collect(budget)?.into_iter();
+    let endpoints = request.listeners.iter();
     let endpoints = endpoints.map(|listener| endpoint(listener.name, listener.host, listener.port));
     let key = ReplicaKey::new(NodeId(request.voter_id), request.voter_directory_id);
     let change = VoterChange::Join(key, endpoints.collect());
@@ -39,7 +38,6 @@ pub(crate) fn update(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &UpdateRaftVoterRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let (leader, epoch) = controller.leader_and_epoch();
     let (host, port) =
@@ -55,7 +53,7 @@ pub(crate) fn update(
             current_leader: if is_denied { CurrentLeader::default() } else { leader.clone() },
         })
     };
-    let endpoints = request.listeners.collect(budget)?.into_iter();
+    let endpoints = request.listeners.iter();
     let endpoints = endpoints.map(|listener| endpoint(listener.name, listener.host, listener.port));
     let voter = Voter {
         key: ReplicaKey::new(NodeId(request.voter_id), request.voter_directory_id),

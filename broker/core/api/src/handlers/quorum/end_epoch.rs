@@ -4,7 +4,7 @@ use ottla_controller::{Controller, METADATA_TOPIC};
 use ottla_quorum::{Answer, Event, ReplicaKey};
 use ottla_vocabulary::{LeaderEpoch, NodeId, Uuid};
 use ottla_wire::end_quorum_epoch_response::{NodeEndpoint, PartitionData, TopicData};
-use ottla_wire::{Budget, EndQuorumEpochRequest, EndQuorumEpochResponse, ErrorCode};
+use ottla_wire::{EndQuorumEpochRequest, EndQuorumEpochResponse, ErrorCode};
 
 use super::{Sender, code_of, leader_and_epoch, leader_endpoint, only, refusal};
 use crate::call::{Context, Decided, Failure};
@@ -13,7 +13,6 @@ pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &EndQuorumEpochRequest<'_>,
-    budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let refuse =
         |code: ErrorCode| EndQuorumEpochResponse { error_code: code.code(), ..EndQuorumEpochResponse::default() };
@@ -26,7 +25,6 @@ pub(crate) fn handle(
     let Some(asked) = asked else {
         return context.head.encode(&refuse(ErrorCode::InvalidRequest)).map(Decided::from);
     };
-    budget.charge::<ReplicaKey>(asked.preferred_candidates.len() + asked.preferred_successors.len())?;
     let candidates = asked.preferred_candidates.iter();
     let mut successors: Vec<ReplicaKey> =
         candidates.map(|one| ReplicaKey::new(NodeId(one.candidate_id), one.candidate_directory_id)).collect();

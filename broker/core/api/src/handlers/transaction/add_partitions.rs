@@ -16,7 +16,7 @@ use ottla_wire::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 use ottla_wire::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
-use ottla_wire::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, Array, Budget, ErrorCode, WireError};
+use ottla_wire::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, Array, ErrorCode};
 
 use super::{code_for, may};
 use crate::call::topics::{self, Found};
@@ -35,12 +35,7 @@ struct Asked {
     topics: Vec<(String, Vec<(i32, ErrorCode)>)>,
 }
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &AddPartitionsToTxnRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &AddPartitionsToTxnRequest<'_>) -> Answered {
     let is_broker = match (BETWEEN_BROKERS <= context.version(), context.is_between_nodes()) {
         (false, _) => false,
         (true, true) => context.allows(Operation::ClusterAction, Resource::Cluster),
@@ -55,10 +50,10 @@ pub(crate) fn handle(
             verify_only: false,
             topics: request.v3_and_below_topics.clone(),
         };
-        read.push(check(context, &transaction, is_broker, budget)?);
+        read.push(check(context, &transaction, is_broker));
     } else if is_broker || !context.is_between_nodes() {
         for transaction in &request.transactions {
-            read.push(check(context, &transaction, is_broker, budget)?);
+            read.push(check(context, &transaction, is_broker));
         }
     } else {
         let (throttle_time_ms, error_code) = (context.head.throttle(), ErrorCode::ClusterAuthorizationFailed.code());
@@ -90,15 +85,11 @@ fn check(
     context: &Context<'_>,
     transaction: &AddPartitionsToTxnTransaction<'_>,
     is_broker: bool,
-    budget: &mut Budget,
-) -> Result<(Asked, Option<Enlistment>), WireError> {
-    budget.charge::<(Asked, Enlistment)>(1)?;
+) -> (Asked, Option<Enlistment>) {
     let allowed = if is_broker { Ok(()) } else { may(context, Operation::Write, &transaction.transactional_id) };
     let mut asked = Asked { id: TransactionalId::new(&transaction.transactional_id), topics: Vec::new() };
     let (mut partitions, mut is_refused) = (Vec::new(), allowed.is_err());
     for topic in &transaction.topics {
-        budget.charge::<(String, Vec<()>)>(1)?;
-        budget.charge::<(TopicPartition, i32, ErrorCode)>(topic.partitions.len())?;
         let found = allowed.and_then(|()| find(context, &topic.name, is_broker));
         let codes = topic.partitions.iter().map(|index| {
             let known = found.and_then(|found| topics::has_partition(found, PartitionIndex(index)).map(|()| found));
@@ -119,7 +110,7 @@ fn check(
         partitions,
         adds: (!transaction.verify_only).then_some(version),
     });
-    Ok((asked, enlistment))
+    (asked, enlistment)
 }
 
 /// Returns whether a client id is that of a broker. Nothing else tells it from a producer with the same listener and rights.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use ottla_transactions::transaction::by_topic;
 use ottla_transactions::{Transaction, TransactionalId};
 use ottla_wire::describe_transactions_response::{TopicData, TransactionState};
-use ottla_wire::{Budget, DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode};
+use ottla_wire::{DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode};
 
 use super::may;
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, topics};
@@ -16,14 +16,8 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 /// A requested id, with its error if it was refused before reaching the coordinator.
 type Named = (TransactionalId, Option<ErrorCode>);
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &DescribeTransactionsRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    budget.charge::<(Named, Transaction)>(request.transactional_ids.len())?;
-    let ids = topics::once(request.transactional_ids.collect(budget)?, Ord::cmp, budget)?;
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &DescribeTransactionsRequest<'_>) -> Answered {
+    let ids = topics::once(request.transactional_ids.iter().collect(), Ord::cmp);
     let named = ids.iter().map(|id| {
         let refusal = may(context, Operation::Describe, id).err();
         (TransactionalId::new(id), refusal.or(id.is_empty().then_some(ErrorCode::InvalidRequest)))

@@ -7,7 +7,7 @@ use ottla_groups::Pattern;
 use ottla_transactions::{State, Transaction, TransactionalId};
 use ottla_vocabulary::ProducerId;
 use ottla_wire::list_transactions_response::TransactionState;
-use ottla_wire::{Budget, ErrorCode, ListTransactionsRequest, ListTransactionsResponse};
+use ottla_wire::{ErrorCode, ListTransactionsRequest, ListTransactionsResponse};
 use regex_lite::RegexBuilder;
 
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
@@ -22,23 +22,17 @@ const WORK_MAX: usize = 1 << 30;
 
 type Listed = (TransactionalId, ProducerId, State);
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &ListTransactionsRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ListTransactionsRequest<'_>) -> Answered {
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
     let Ok(pattern) = pattern.map(|text| IdPattern::compile(text).ok_or(())).transpose() else {
         return answer(context, Vec::new(), None, Err(ErrorCode::InvalidRegularExpression)).map(now);
     };
-    budget.charge::<String>(request.state_filters.len())?;
     let mut names: BTreeSet<String> = request.state_filters.iter().map(|name| name.into_owned()).collect();
     let is_any_state = names.is_empty();
     let states: Vec<State> =
         State::ALL.into_iter().filter(|state| names.remove(state.name()) || is_any_state).collect();
     let unknown = names.into_iter().filter(|name| !TRANSIENT_STATES.contains(&name.as_str())).collect();
-    let mut producers = request.producer_id_filters.collect(budget)?;
+    let mut producers: Vec<_> = request.producer_id_filters.iter().collect();
     producers.sort_unstable();
     let (duration_ms, now_ms) = (request.duration_filter, context.now.wall.0);
     let select = move |id: &TransactionalId, transaction: &Transaction| {

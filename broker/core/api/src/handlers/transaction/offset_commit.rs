@@ -8,7 +8,7 @@ use ottla_groups::request::{Commit, Identity, OffsetCommit};
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
 use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, TopicId};
 use ottla_wire::txn_offset_commit_response::{TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic};
-use ottla_wire::{Budget, ErrorCode, TxnOffsetCommitRequest, TxnOffsetCommitResponse};
+use ottla_wire::{ErrorCode, TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use super::may;
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
@@ -24,12 +24,7 @@ const ADDS_PARTITION: i16 = 5;
 /// From this version on topics are named by their ids, and errors are those of OffsetCommit (KIP-1319).
 const BY_ID: i16 = 6;
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &TxnOffsetCommitRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &TxnOffsetCommitRequest<'_>) -> Answered {
     let allowed = may(context, Operation::Write, &request.transactional_id)
         .and_then(|()| group::may(context, Operation::Read, &request.group_id));
     let mut read = Offsets::new(allowed, BY_ID <= context.version());
@@ -42,7 +37,7 @@ pub(crate) fn handle(
             };
             (PartitionIndex(partition.partition_index), commit)
         });
-        read.add(context, &topic.name, TopicId(topic.topic_id), commits, budget)?;
+        read.add(context, &topic.name, TopicId(topic.topic_id), commits);
     }
     context.ensure_decided()?;
     let (topics, offsets) = read.finish();

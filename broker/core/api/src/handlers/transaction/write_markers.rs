@@ -15,7 +15,7 @@ use ottla_wire::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarker
 use ottla_wire::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
-use ottla_wire::{Budget, ErrorCode, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+use ottla_wire::{ErrorCode, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
 use crate::call::{
     Answered, Apis, Context, Encoded, Failure, Operation, Referral, Referrals, Resource, Target, TopicWork, Value,
@@ -29,16 +29,10 @@ struct Topic {
     partitions: Vec<i32>,
 }
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &WriteTxnMarkersRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &WriteTxnMarkersRequest<'_>) -> Answered {
     let is_allowed = context.allows_quietly(Operation::Alter, Resource::Cluster)
         || context.allows(Operation::ClusterAction, Resource::Cluster);
     let (mut asked, mut markers, mut referrals) = (Vec::new(), Vec::new(), Referrals::new(apis, context));
-    budget.charge::<(i64, Vec<Topic>)>(request.markers.len())?;
     for entry in &request.markers {
         let marker = Marker {
             producer: Producer::new(entry.producer_id, entry.producer_epoch),
@@ -46,10 +40,8 @@ pub(crate) fn handle(
             coordinator_epoch: entry.coordinator_epoch,
             version: TransactionVersion(entry.transaction_version.into()),
         };
-        budget.charge::<Topic>(entry.topics.len())?;
         let mut of_marker = Vec::new();
         for topic in &entry.topics {
-            budget.charge::<(Marker, TopicPartition)>(topic.partition_indexes.len())?;
             let found = if !is_allowed {
                 Err(ErrorCode::ClusterAuthorizationFailed)
             } else if topic.name == ottla_audit::TOPIC {

@@ -11,7 +11,7 @@ use ottla_vocabulary::{GroupId, Offset, PartitionIndex, TopicId};
 use ottla_wire::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition as ResponsePartition, AlterShareGroupOffsetsResponseTopic as ResponseTopic,
 };
-use ottla_wire::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, Budget, ErrorCode};
+use ottla_wire::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, ErrorCode};
 
 use super::{check_change, error_fields, outcome};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, Value, now, topics};
@@ -23,19 +23,12 @@ struct Topic {
     partitions: Vec<(PartitionIndex, Option<Refusal>)>,
 }
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &AlterShareGroupOffsetsRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &AlterShareGroupOffsetsRequest<'_>) -> Answered {
     if let Err(code) = check_change(context, Operation::Read, &request.group_id) {
         return answer(context, Vec::new(), Err(code.into())).map(now);
     }
     let (mut asked, mut starts) = (Vec::new(), BTreeMap::new());
-    budget.charge::<Topic>(request.topics.len())?;
     for topic in &request.topics {
-        budget.charge::<(Refusal, ResponsePartition<'_>)>(topic.partitions.len())?;
         let found = topics::of_name(context, Operation::Read, &topic.topic_name);
         let id = found.map(|found| found.id).unwrap_or_default();
         let partitions = topic.partitions.iter().map(|partition| {

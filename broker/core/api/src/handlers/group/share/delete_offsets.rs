@@ -9,7 +9,7 @@ use ottla_groups::consumer::request::Refusal;
 use ottla_groups::share::request::{Outcome, Request};
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicId, Uuid};
 use ottla_wire::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic as ResponseTopic;
-use ottla_wire::{Array, Budget, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, ErrorCode};
+use ottla_wire::{Array, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, ErrorCode};
 
 use super::{check_change, error_fields, outcome};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now, topics};
@@ -21,12 +21,10 @@ pub(crate) fn handle(
     apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &DeleteShareGroupOffsetsRequest<'_>,
-    budget: &mut Budget,
 ) -> Answered {
     if let Err(code) = check_change(context, Operation::Delete, &request.group_id) {
         return answer(context, Vec::new(), Err(code.into())).map(now);
     }
-    budget.charge::<(Topic, ResponseTopic<'_>)>(request.topics.len())?;
     let find = |name: &str| (name.to_owned(), topics::of_name(context, Operation::Read, name).map(|found| found.id));
     let asked: Vec<Topic> = request.topics.iter().map(|topic| find(&topic.topic_name)).collect();
     context.ensure_decided()?;

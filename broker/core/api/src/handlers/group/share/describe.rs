@@ -9,19 +9,14 @@ use ottla_groups::consumer::request::Refusal;
 use ottla_groups::share::request::{Answer, Description};
 use ottla_groups::{Reply, Request, share};
 use ottla_wire::share_group_describe_response::{Assignment, DescribedGroup, Member, TopicPartitions};
-use ottla_wire::{Budget, ErrorCode, ShareGroupDescribeRequest, ShareGroupDescribeResponse};
+use ottla_wire::{ErrorCode, ShareGroupDescribeRequest, ShareGroupDescribeResponse};
 
 use super::check_enabled;
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource};
 use crate::handlers::group::{GroupReply, Groups, describable, shortened};
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &ShareGroupDescribeRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids, budget)?;
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ShareGroupDescribeRequest<'_>) -> Answered {
+    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids);
     let describe = |group| Request::Share { group, request: Box::new(share::request::Request::Describe) };
     let questions = asked.into_iter().map(move |group| (group.clone(), describe(group)));
     let operations = request.include_authorized_operations;

@@ -13,7 +13,7 @@ use ottla_wire::describe_share_group_offsets_response::{
     DescribeShareGroupOffsetsResponsePartition as ResponsePartition,
     DescribeShareGroupOffsetsResponseTopic as ResponseTopic,
 };
-use ottla_wire::{Budget, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ErrorCode};
+use ottla_wire::{DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ErrorCode};
 
 use super::{check_enabled, error_fields, may};
 use crate::call::{Answered, Apis, Context, Operation, Resource, topics};
@@ -43,10 +43,8 @@ pub(crate) fn handle(
     apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &DescribeShareGroupOffsetsRequest<'_>,
-    budget: &mut Budget,
 ) -> Answered {
     let (mut groups, mut whole) = (Vec::new(), BTreeSet::new());
-    budget.charge::<(Group, ResponseGroup<'_>)>(request.groups.len())?;
     for group in &request.groups {
         let id = GroupId::new(&group.group_id);
         // A few bytes ask for all offsets of a group, so a repetition counts once.
@@ -56,8 +54,6 @@ pub(crate) fn handle(
         let allowed = check_enabled(context).and_then(|()| may(context, Operation::Describe, id.as_str()));
         let (mut asked, mut existing) = (Vec::new(), Partitions::new());
         for topic in group.topics.iter().filter(|_| allowed.is_ok()).flatten() {
-            budget.charge::<Topic>(1)?;
-            budget.charge::<ResponsePartition<'_>>(topic.partitions.len())?;
             let found = topics::of_name(context, Operation::Describe, &topic.topic_name);
             if let Ok(found) = found {
                 let indexes = topic.partitions.iter().map(PartitionIndex);

@@ -9,7 +9,7 @@ use ottla_groups::consumer::request::{JOIN, LEAVE, Refusal};
 use ottla_groups::share::request::{Answer, Heartbeat, Request};
 use ottla_vocabulary::MemberId;
 use ottla_wire::share_group_heartbeat_response::{Assignment, TopicPartitions};
-use ottla_wire::{Budget, ErrorCode, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
+use ottla_wire::{ErrorCode, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
 use super::{check_enabled, may, shortened};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
@@ -17,12 +17,7 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 /// The length of a UUID with hyphens, which is Kafka's limit.
 const MEMBER_ID_LENGTH_MAX: usize = 36;
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &ShareGroupHeartbeatRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ShareGroupHeartbeatRequest<'_>) -> Answered {
     if let Err(refusal) = check(context, request) {
         return answer(context, Err(refusal)).map(now);
     }
@@ -33,7 +28,6 @@ pub(crate) fn handle(
         return answer(context, Err(code.into())).map(now);
     }
     let topics = request.subscribed_topic_names.as_ref();
-    budget.charge::<String>(topics.map_or(0, |topics| topics.len()))?;
     let heartbeat = Heartbeat {
         member: MemberId::new(&request.member_id),
         epoch: request.member_epoch,

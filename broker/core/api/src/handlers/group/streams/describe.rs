@@ -12,7 +12,7 @@ use ottla_groups::{Reply, Request};
 use ottla_wire::streams_group_describe_response::{
     self as wire, Assignment, DescribedGroup, KeyValue, Member, TaskIds, TaskOffset, TopicInfo,
 };
-use ottla_wire::{Budget, ErrorCode, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
+use ottla_wire::{ErrorCode, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
 
 use super::check_enabled;
 use super::topology::may_describe;
@@ -23,13 +23,8 @@ use crate::handlers::group::{GroupReply, describable, shortened};
 const NOT_REQUESTED: i8 = 0;
 const NOT_STORED: i8 = 1;
 
-pub(crate) fn handle(
-    apis: &Arc<Apis>,
-    context: &Context<'_>,
-    request: &StreamsGroupDescribeRequest<'_>,
-    budget: &mut Budget,
-) -> Answered {
-    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids, budget)?;
+pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &StreamsGroupDescribeRequest<'_>) -> Answered {
+    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids);
     let operations = request.include_authorized_operations;
     let status = if request.include_topology_description { NOT_STORED } else { NOT_REQUESTED };
     let questions = asked.into_iter().map(|group| (group.clone(), Request::StreamsDescribe { group }));

@@ -5,14 +5,14 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_groups::streams::change::{Endpoint, Role, TaskId, Tasks, add_tasks, by_subtopology};
+use ottla_groups::streams::change::{Endpoint, Role, Tasks, add_tasks, by_subtopology};
 use ottla_groups::streams::request::{Accepted, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refusal, Served, TaskOffsets};
 use ottla_groups::streams::topology::{SUBTOPOLOGY_ID_BYTES_MAX, Topology, invalid};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{Duration, GroupId, MemberId};
 use ottla_wire::streams_group_heartbeat_request::TaskOffset;
 use ottla_wire::streams_group_heartbeat_response::{self as wire, EndpointToPartitions, TaskIds, TopicPartition};
-use ottla_wire::{Array, Budget, ErrorCode, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, WireError};
+use ottla_wire::{Array, ErrorCode, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 
 use super::{check_enabled, internal_topics, topology};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Submit, now};
@@ -25,13 +25,12 @@ pub(crate) fn handle(
     apis: &Arc<Apis>,
     context: &Context<'_>,
     request: &StreamsGroupHeartbeatRequest<'_>,
-    budget: &mut Budget,
     submit: impl Submit,
 ) -> Answered {
     if let Err(code) = check_enabled(context).and_then(|()| may(context, Operation::Read, &request.group_id)) {
         return refuse(context, code.into()).map(now);
     }
-    let topology = request.topology.as_ref().map(|topology| topology::read(topology, budget)).transpose()?;
+    let topology = request.topology.as_ref().map(topology::read);
     let authorized = topology.iter().try_for_each(|topology| topology::check_topics(context, topology));
     if let Err(refusal) = authorized.and_then(|()| validate(request, topology.as_ref())) {
         return refuse(context, refusal).map(now);
@@ -41,7 +40,7 @@ pub(crate) fn handle(
     {
         return refuse(context, code.into()).map(now);
     }
-    let heartbeat = read(context, request, topology, budget)?;
+    let heartbeat = read(context, request, topology);
     let (this, group, member) = (Arc::clone(apis), heartbeat.group.clone(), heartbeat.member.clone());
     apis.call_group(
         context,
@@ -92,23 +91,16 @@ fn validate(request: &StreamsGroupHeartbeatRequest<'_>, topology: Option<&Topolo
     topology.inspect()
 }
 
-fn read(
-    context: &Context<'_>,
-    request: &StreamsGroupHeartbeatRequest<'_>,
-    topology: Option<Topology>,
-    budget: &mut Budget,
-) -> Result<Heartbeat, WireError> {
+fn read(context: &Context<'_>, request: &StreamsGroupHeartbeatRequest<'_>, topology: Option<Topology>) -> Heartbeat {
     let (mut owned, lists) = (Tasks::new(), [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks]);
     for (role, list) in Role::ALL.into_iter().zip(lists) {
         for one in list.iter().flatten() {
-            budget.charge::<TaskId>(one.partitions.len())?;
             add_tasks(&mut owned, role, &one.subtopology_id, one.partitions.iter());
         }
     }
     let tags = request.client_tags.as_ref();
-    budget.charge::<(String, String)>(tags.map_or(0, |tags| tags.len()))?;
     let text = |text: &Option<Cow<'_, str>>| text.as_deref().map(str::to_owned);
-    Ok(Heartbeat {
+    Heartbeat {
         group: GroupId::new(&request.group_id),
         member: MemberId::new(&request.member_id),
         epoch: request.member_epoch,
@@ -124,16 +116,15 @@ fn read(
         process: text(&request.process_id),
         endpoint: request.user_endpoint.as_ref().map(|one| Endpoint { host: one.host.to_string(), port: one.port }),
         tags: tags.map(|tags| tags.iter().map(|one| (one.key.into(), one.value.into())).collect()),
-        offsets: request.task_offsets.as_ref().map(|offsets| read_offsets(offsets, budget)).transpose()?,
-        end_offsets: request.task_end_offsets.as_ref().map(|offsets| read_offsets(offsets, budget)).transpose()?,
+        offsets: request.task_offsets.as_ref().map(read_offsets),
+        end_offsets: request.task_end_offsets.as_ref().map(read_offsets),
         requests_shutdown: request.shutdown_application,
-    })
+    }
 }
 
-fn read_offsets<'a>(offsets: &Array<'a, TaskOffset<'a>>, budget: &mut Budget) -> Result<TaskOffsets, WireError> {
+fn read_offsets<'a>(offsets: &Array<'a, TaskOffset<'a>>) -> TaskOffsets {
     // Each entry has its own copy of the subtopology's id.
-    budget.charge::<(TaskId, i64, String)>(offsets.len())?;
-    Ok(offsets.iter().map(|one| ((one.subtopology_id.into(), one.partition), one.offset)).collect())
+    offsets.iter().map(|one| ((one.subtopology_id.into(), one.partition), one.offset)).collect()
 }
 
 fn refuse(context: &Context<'_>, refusal: Refusal) -> Result<Encoded, Failure> {

@@ -7,31 +7,28 @@ use ottla_groups::streams::request::Refusal;
 use ottla_groups::streams::topology::{Copartition, InternalTopic, Subtopology, Topology, invalid};
 use ottla_vocabulary::TopicName;
 use ottla_wire::streams_group_heartbeat_request::{self as wire, TopicInfo};
-use ottla_wire::{Array, Budget, ErrorCode, WireError};
+use ottla_wire::{Array, ErrorCode};
 
 use crate::call::{Context, Operation, Resource};
 
 /// Copies a topology out of the request. Of subtopologies with the same id, only the last remains.
-pub(super) fn read(topology: &wire::Topology<'_>, budget: &mut Budget) -> Result<Topology, WireError> {
-    budget.charge::<Subtopology>(topology.subtopologies.len())?;
+pub(super) fn read(topology: &wire::Topology<'_>) -> Topology {
     let mut subtopologies = BTreeMap::new();
     for one in &topology.subtopologies {
-        budget.charge::<String>(one.source_topics.len() + one.repartition_sink_topics.len())?;
-        budget.charge::<Copartition>(one.copartition_groups.len())?;
         let copartitions = one.copartition_groups.iter().map(|joined| Copartition {
             sources: joined.source_topics.iter().collect(),
             repartition_sources: joined.repartition_source_topics.iter().collect(),
         });
         let subtopology = Subtopology {
             sources: one.source_topics.iter().map(Into::into).collect(),
-            repartition_sources: read_topics(&one.repartition_source_topics, budget)?,
+            repartition_sources: read_topics(&one.repartition_source_topics),
             repartition_sinks: one.repartition_sink_topics.iter().map(Into::into).collect(),
-            changelogs: read_topics(&one.state_changelog_topics, budget)?,
+            changelogs: read_topics(&one.state_changelog_topics),
             copartitions: copartitions.collect(),
         };
         subtopologies.insert(one.subtopology_id.into(), subtopology);
     }
-    Ok(Topology { epoch: topology.epoch, subtopologies })
+    Topology { epoch: topology.epoch, subtopologies }
 }
 
 /// Checks that a topology names only valid topics of users, which the peer may describe.
@@ -51,12 +48,10 @@ pub(super) fn may_describe(context: &Context<'_>, topology: &Topology) -> bool {
     topics.into_iter().filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic))).count() == 0
 }
 
-fn read_topics<'a>(topics: &Array<'a, TopicInfo<'a>>, budget: &mut Budget) -> Result<Vec<InternalTopic>, WireError> {
-    budget.charge::<InternalTopic>(topics.len())?;
+fn read_topics<'a>(topics: &Array<'a, TopicInfo<'a>>) -> Vec<InternalTopic> {
     let topics = topics.iter().map(|TopicInfo { name, partitions, replication_factor, topic_configs }| {
-        budget.charge::<(String, String)>(topic_configs.len())?;
         let configs = topic_configs.iter().map(|one| (one.key.into(), one.value.into())).collect();
-        Ok(InternalTopic { name: name.into(), partitions, replication_factor, configs })
+        InternalTopic { name: name.into(), partitions, replication_factor, configs }
     });
     topics.collect()
 }
