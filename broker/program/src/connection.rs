@@ -147,6 +147,9 @@ async fn requests<'a>(
             None => frame,
         };
         activity.last_request.store(shell.node.requests_handled(), Ordering::Relaxed);
+        if let Some(client) = &mut out.client {
+            client.set_lane(frames.lane());
+        }
         let bytes = frames.bytes(&frame);
         let mut timing = Timing::start(bytes, queue_time());
         let Handled { answer, overlap, weight, .. } =
@@ -233,9 +236,11 @@ async fn next_frame(
         if let Some(client) = &mut out.client {
             client.size_socket(stream, frames.waiting_length());
         }
-        if let Err(ended) =
-            Box::pin(held_back(&mut out.client, stream, frames.reserve(|| unread_bytes(stream)))).await?
-        {
+        let lane = frames.choose_lane(|| unread_bytes(stream)).await;
+        if let Some(client) = &mut out.client {
+            client.set_lane(lane);
+        }
+        if let Err(ended) = Box::pin(held_back(&mut out.client, stream, frames.reserve(lane))).await? {
             return Ok(Err(ended));
         }
     }

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::time::{Instant, Sleep, timeout, timeout_at};
+use tokio::time::{Instant, Sleep, timeout};
 
 pub(crate) use self::pool::Pool;
 use crate::memory::{Caller, LARGE_BYTES, Lane, Share};
@@ -159,7 +159,7 @@ impl Frames {
         loop {
             match self.read(stream, false).await? {
                 Some(frame) => return Ok(frame),
-                None => Box::pin(self.reserve(|| 0)).await?,
+                None => Box::pin(self.reserve(self.lane())).await?,
             }
         }
     }
@@ -216,27 +216,41 @@ impl Frames {
         u32::from_be_bytes(*self.small.first_chunk().expect("a frame has begun")) as usize
     }
 
-    /// Waits for the memory of that frame. `unread_bytes` tells how much more of it has arrived in the socket.
-    pub(crate) async fn reserve(&mut self, unread_bytes: impl Fn() -> usize) -> Result<(), Ended> {
-        let (length, began) = (self.waiting_length(), Instant::now());
-        let mut caller = self.caller.at_pace(self.pace);
-        // A new connection has no pace yet, and a fast one may have been delayed once. Neither belongs behind the slow ones.
-        if caller.lane == Lane::Slow {
-            if let Ok(taken) = timeout(PROMPT_TIME, self.pool.take(caller, length + 4)).await {
-                self.begin_large(length, taken);
-                return Ok(());
-            }
-            if PROMPT_BYTES.min(length + 4) <= self.small.len() + unread_bytes() {
-                caller.lane = Lane::Prompt;
-            }
+    /// Returns the lane that the connection's last large frame has earned.
+    pub(crate) fn lane(&self) -> Lane {
+        self.caller.at_pace(self.pace).lane
+    }
+
+    /// Returns the lane for the frame for which [`Frames::read`] had no memory. `unread_bytes` tells how much more
+    /// of it is in the socket.
+    ///
+    /// A new connection has no pace yet, and a fast one may have been delayed once. Neither belongs behind the slow ones,
+    /// so the beginning of the frame gets a moment to arrive.
+    pub(crate) async fn choose_lane(&self, unread_bytes: impl Fn() -> usize) -> Lane {
+        let (lane, capacity) = (self.lane(), self.waiting_length() + 4);
+        if lane == Lane::Fast || self.pool.budget.has_room(self.caller.in_lane(lane), capacity) {
+            return lane;
         }
-        let Ok(taken) = timeout_at(began + STARVATION_MAX, self.pool.take(caller, length + 4)).await else {
+        let deadline = Instant::now() + PROMPT_TIME;
+        while self.small.len() + unread_bytes() < PROMPT_BYTES.min(capacity) {
+            if deadline <= Instant::now() {
+                return Lane::Slow;
+            }
+            tokio::time::sleep(PROMPT_TIME / 10).await;
+        }
+        Lane::Prompt
+    }
+
+    /// Waits for the memory of that frame.
+    pub(crate) async fn reserve(&mut self, lane: Lane) -> Result<(), Ended> {
+        let (length, began) = (self.waiting_length(), Instant::now());
+        let Ok(taken) = timeout(STARVATION_MAX, self.pool.take(self.caller.in_lane(lane), length + 4)).await else {
             self.pool.budget.usage.count_refusal();
             return Err(Ended::Starved { length });
         };
         let partial = self.begin_large(length, taken);
         // A slow link fills its socket during the wait, and would pass for a fast one if the wait did not count.
-        if caller.lane == Lane::Slow {
+        if lane == Lane::Slow {
             partial.paced_from = began;
         }
         Ok(())

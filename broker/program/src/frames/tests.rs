@@ -293,7 +293,8 @@ async fn receive(frames: &mut Frames, link: Link, length: usize) -> Result<Durat
     let start = Instant::now();
     let arrived = || first.len() + link.piece_bytes * (start.elapsed().as_millis() as usize / 100);
     while frames.read(&mut far, false).await?.is_none() {
-        frames.reserve(|| arrived().min(length).min(SOCKET_BYTES) + 4 - SMALL_BYTES).await?;
+        let lane = frames.choose_lane(|| arrived().min(length).min(SOCKET_BYTES) + 4 - SMALL_BYTES).await;
+        frames.reserve(lane).await?;
     }
     Ok(start.elapsed())
 }
@@ -313,8 +314,8 @@ async fn a_new_fast_connection_passes_150_slow_ones_of_its_user() {
         let pool = Pool::new(Budget::new(Part::Requests.share_of(limit) as usize));
         crowd(&pool, SLOW).await;
         let mut fast = frames_of(&pool);
-        assert_eq!(receive(&mut fast, FAST, 1_000_000).await.unwrap(), PROMPT_TIME, "with {limit} bytes");
-        assert_eq!(receive(&mut fast, FAST, 1_000_000).await.unwrap(), Duration::ZERO, "its pace is known by now");
+        assert_eq!(receive(&mut fast, FAST, 1_000_000).await.unwrap(), Duration::ZERO, "with {limit} bytes");
+        assert_eq!(fast.lane(), Lane::Fast);
     }
 }
 
@@ -338,5 +339,5 @@ async fn a_slow_frame_that_arrives_while_it_waits_does_not_count_as_fast() {
         drop(overdraft);
     };
     tokio::join!(receive(&mut slow, SLOW, 100_000), release).0.unwrap();
-    assert_eq!(slow.caller.at_pace(slow.pace).lane, Lane::Slow);
+    assert_eq!(slow.lane(), Lane::Slow);
 }

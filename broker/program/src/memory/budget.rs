@@ -49,6 +49,8 @@ pub(crate) enum Lane {
     Fast,
     /// The requests that wait in a socket.
     Unread,
+    /// The same on a fast connection, which must not be closed because slow ones have filled their sockets.
+    UnreadFast,
 }
 
 impl Caller {
@@ -158,6 +160,11 @@ impl Budget {
         Some(self.take(&mut state, caller, bytes, Source::Budget))
     }
 
+    /// Returns whether the bytes could be reserved now, without the overdraft.
+    pub(crate) fn has_room(&self, caller: Caller, bytes: usize) -> bool {
+        self.state.lock().fits(caller, bytes)
+    }
+
     /// Counts bytes that are already allocated.
     pub(crate) fn charge(self: &Arc<Self>, caller: Caller, bytes: usize) -> Share {
         self.take(&mut self.state.lock(), caller, bytes, Source::Budget)
@@ -224,7 +231,7 @@ impl State {
     }
 
     fn reserved_by_user(&self, caller: Caller) -> usize {
-        self.reserved.range(caller.in_lane(Lane::Any)..=caller.in_lane(Lane::Unread)).map(|(_, bytes)| bytes).sum()
+        self.reserved.range(caller.in_lane(Lane::Any)..=caller.in_lane(Lane::UnreadFast)).map(|(_, bytes)| bytes).sum()
     }
 
     fn fits(&self, caller: Caller, bytes: usize) -> bool {
@@ -426,7 +433,7 @@ mod tests {
     #[test]
     fn all_lanes_of_a_user_leave_a_fifth_to_others() {
         let budget = Budget::new(32 * MIB);
-        let shares = [Lane::Slow, Lane::Fast, Lane::Unread].map(|lane| {
+        let shares = [Lane::Slow, Lane::Fast, Lane::UnreadFast].map(|lane| {
             let mut share = budget.charge(user(1).in_lane(lane), 0);
             while share.try_grow(share.bytes + 1000) {}
             share

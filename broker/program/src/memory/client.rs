@@ -33,6 +33,7 @@ pub(crate) struct ClientMemory<'a> {
     _fixed: Share,
     pub(crate) buffers: SocketBuffers<'a>,
     unread: Option<Share>,
+    unread_lane: Lane,
     /// True once its unread requests did not fit. They are discarded from then on.
     pub(crate) has_overflowed: bool,
 }
@@ -53,8 +54,14 @@ impl<'a> ClientMemory<'a> {
             _fixed: fixed,
             buffers,
             unread: None,
+            unread_lane: Lane::Unread,
             has_overflowed: false,
         })
+    }
+
+    /// Takes over the lane of the connection's frames, for the requests that wait behind them.
+    pub(crate) fn set_lane(&mut self, lane: Lane) {
+        self.unread_lane = if lane == Lane::Slow { Lane::Unread } else { Lane::UnreadFast };
     }
 
     /// Sizes the receive buffer for a request.
@@ -103,7 +110,8 @@ impl<'a> ClientMemory<'a> {
             self.unread = None;
             return Ok(());
         }
-        let share = self.unread.get_or_insert_with(|| self.memory.stalled.charge(self.caller.in_lane(Lane::Unread), 0));
+        let share =
+            self.unread.get_or_insert_with(|| self.memory.stalled.charge(self.caller.in_lane(self.unread_lane), 0));
         let when_full = bytes.max(FULL_SOCKET_BYTES);
         if when_full < share.bytes() {
             share.resize(when_full);
