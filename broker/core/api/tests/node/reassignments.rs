@@ -259,7 +259,8 @@ fn a_request_that_is_refused_as_a_whole_is_refused_for_each_partition() {
     let mut world = World::new(folder.path(), "");
     let refused = ErrorCode::PolicyViolation;
     assert_eq!(reassign_many(&mut world, 10_001), (refused, vec![refused; 10_001]));
-    assert_eq!(elect_many(&mut world, 20_001, 0), (ErrorCode::None, vec![refused; 20_001]));
+    let unknown = ErrorCode::UnknownTopicOrPartition;
+    assert_eq!(elect_many(&mut world, 20_001, 0), (ErrorCode::None, vec![unknown; 20_001]));
 }
 
 /// Reassigns `count` partitions of a topic. Returns the top-level error and those of the partitions.
