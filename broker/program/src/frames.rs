@@ -19,7 +19,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::time::{Instant, Sleep, timeout};
 
 pub(crate) use self::pool::Pool;
-use crate::memory::{Caller, LARGE_BYTES, Share};
+use crate::memory::{Caller, LARGE_BYTES, Lane, Share};
 
 /// Frames up to this size are read together with their length. An idle connection keeps a buffer of this size.
 const SMALL_BYTES: usize = 2048;
@@ -31,6 +31,11 @@ const STALL_MAX: Duration = Duration::from_secs(30);
 const CONTENDED_STALL_MAX: Duration = Duration::from_secs(10);
 /// How long a frame may wait for memory. Its client has usually given up by then, but the unread bytes hide that.
 const STARVATION_MAX: Duration = Duration::from_secs(30);
+
+/// A frame that waits for memory comes over a fast link if this much of it arrives within this time. It fits into the
+/// first window of a socket.
+const PROMPT_BYTES: usize = 48 << 10;
+const PROMPT_TIME: Duration = Duration::from_millis(100);
 
 /// A complete frame without its length prefix. Release it with [`Frames::done`].
 #[derive(Debug)]
@@ -76,7 +81,8 @@ struct Partial {
     buffer: Vec<u8>,
     length: usize,
     share: Share,
-    reserved_at: Instant,
+    /// The time from which its arrival is measured.
+    paced_from: Instant,
 }
 
 /// The frames of one connection.
@@ -153,7 +159,7 @@ impl Frames {
         loop {
             match self.read(stream, false).await? {
                 Some(frame) => return Ok(frame),
-                None => Box::pin(self.reserve()).await?,
+                None => Box::pin(self.reserve(self.lane())).await?,
             }
         }
     }
@@ -210,24 +216,53 @@ impl Frames {
         u32::from_be_bytes(*self.small.first_chunk().expect("a frame has begun")) as usize
     }
 
+    /// Returns the lane that the connection's last large frame has earned.
+    pub(crate) fn lane(&self) -> Lane {
+        self.caller.at_pace(self.pace).lane
+    }
+
+    /// Returns the lane for the frame for which [`Frames::read`] had no memory. `unread_bytes` tells how much more
+    /// of it is in the socket.
+    ///
+    /// A new connection has no pace yet, and a fast one may have been delayed once. Neither belongs behind the slow ones,
+    /// so the beginning of the frame gets a moment to arrive.
+    pub(crate) async fn choose_lane(&self, unread_bytes: impl Fn() -> usize) -> Lane {
+        let (lane, capacity) = (self.lane(), self.waiting_length() + 4);
+        if lane == Lane::Fast || self.pool.budget.has_room(self.caller.in_lane(lane), capacity) {
+            return lane;
+        }
+        let deadline = Instant::now() + PROMPT_TIME;
+        while self.small.len() + unread_bytes() < PROMPT_BYTES.min(capacity) {
+            if deadline <= Instant::now() {
+                return Lane::Slow;
+            }
+            tokio::time::sleep(PROMPT_TIME / 10).await;
+        }
+        Lane::Prompt
+    }
+
     /// Waits for the memory of that frame.
-    pub(crate) async fn reserve(&mut self) -> Result<(), Ended> {
-        let length = self.waiting_length();
-        let Ok(taken) = timeout(STARVATION_MAX, self.pool.take(self.caller.at_pace(self.pace), length + 4)).await
-        else {
+    pub(crate) async fn reserve(&mut self, lane: Lane) -> Result<(), Ended> {
+        let (length, began) = (self.waiting_length(), Instant::now());
+        let Ok(taken) = timeout(STARVATION_MAX, self.pool.take(self.caller.in_lane(lane), length + 4)).await else {
             self.pool.budget.usage.count_refusal();
             return Err(Ended::Starved { length });
         };
-        self.begin_large(length, taken);
+        let partial = self.begin_large(length, taken);
+        // A slow link fills its socket during the wait, and would pass for a fast one if the wait did not count.
+        if lane == Lane::Slow {
+            partial.paced_from = began;
+        }
         Ok(())
     }
 
-    fn begin_large(&mut self, length: usize, (mut buffer, share): (Vec<u8>, Share)) {
+    fn begin_large(&mut self, length: usize, (mut buffer, share): (Vec<u8>, Share)) -> &mut Partial {
         // Copies nothing in the steady state, and at most SMALL_BYTES when a connection switches from small frames
         // to large.
         buffer.extend_from_slice(&self.small[4..]);
         self.small.clear();
-        self.partial = Some(Partial { buffer, length, share, reserved_at: *self.begun.insert(Instant::now()) });
+        let now = *self.begun.insert(Instant::now());
+        self.partial.insert(Partial { buffer, length, share, paced_from: now })
     }
 
     /// Reads until the small buffer begins with a frame's length, and returns that.
@@ -286,9 +321,9 @@ impl Frames {
                 wait_max = CONTENDED_STALL_MAX;
             }
         }
-        let Partial { mut buffer, length, share, reserved_at } = self.partial.take().expect("a frame has begun");
+        let Partial { mut buffer, length, share, paced_from } = self.partial.take().expect("a frame has begun");
         if LARGE_BYTES <= length {
-            self.pace = reserved_at.elapsed();
+            self.pace = paced_from.elapsed();
         }
         self.small.extend(buffer.drain(length..));
         self.begun = None;
