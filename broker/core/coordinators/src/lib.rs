@@ -6,7 +6,7 @@
 //! Reading order: [`Coordinators`] follows the leaderships. `host` keeps a table of coordinators, `hosted` runs one of
 //! them, `load` replays its partition and `journal` appends to it. These work for any kind of shard, and
 //! [`GroupCoordinators`], [`Transactions`] and [`ShareStates`] adapt theirs to them. [`ProducerIds`] hands out producer ids.
-//! [`ShareGroups`] connects the coordinator of a share group with those of its state. A [`Pool`] divides memory among principals.
+//! [`ShareGroups`] connects the coordinator of a share group with those of its state. A [`Pool`] sizes the budget of their state.
 
 mod groups;
 mod host;
@@ -24,8 +24,7 @@ mod transactions;
 pub use groups::{GroupCoordinators, OFFSETS_TOPIC};
 pub use leadership::Coordinators;
 pub use metrics::{CoordinatorMetrics, CoordinatorTimers};
-pub use ottla_groups::memory::Need;
-pub use pool::{Lease, Pool};
+pub use pool::Pool;
 pub use producer_ids::ProducerIds;
 pub use share_groups::{ShareGroups, ShareProgress};
 pub use share_states::{SHARE_STATE_TOPIC, ShareStateMetrics, ShareStates};

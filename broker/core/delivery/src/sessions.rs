@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use ottla_vocabulary::{PartitionIndex, Principal, TopicId};
+use ottla_waiting::Tally;
 use ottla_wire::ErrorCode;
 
 /// The epoch of a request that opens a session.
@@ -94,7 +95,7 @@ impl Sessions {
     ) -> Result<(), ErrorCode> {
         self.close(member);
         if sessions_max <= self.sessions.len() {
-            self.evict(user, 1, |_| 1)?;
+            self.evict(user, 1, 1, |_| 1)?;
         }
         let fixed_bytes = SESSION_BYTES + 2 * (member.group.len() + member.id.len());
         self.make_room(user, fixed_bytes)?;
@@ -140,9 +141,9 @@ impl Sessions {
         if PARTITIONS_MAX < session.places.len() + added.len() {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
-        while ALL_PARTITIONS_MAX < self.partitions + added.len() {
+        while let missing @ 1.. = (self.partitions + added.len()).saturating_sub(ALL_PARTITIONS_MAX) {
             let user = self.sessions[member].user.clone();
-            self.evict(&user, added.len(), |session| session.places.len())?;
+            self.evict(&user, added.len(), missing, |session| session.places.len())?;
         }
         self.make_room(&self.sessions[member].user.clone(), added.len() * PARTITION_BYTES)?;
         let session = self.sessions.get_mut(member).expect("only the sessions of other users are evicted");
@@ -204,22 +205,27 @@ impl Sessions {
     }
 
     fn make_room(&mut self, user: &Principal, bytes: usize) -> Result<(), ErrorCode> {
-        while self.bytes_max.is_some_and(|max| max < self.bytes() + bytes) {
-            self.evict(user, bytes, |session| session.fixed_bytes + session.places.len() * PARTITION_BYTES)?;
+        while let missing @ 1.. = (self.bytes() + bytes).saturating_sub(self.bytes_max.unwrap_or(usize::MAX)) {
+            self.evict(user, bytes, missing, |session| session.fixed_bytes + session.places.len() * PARTITION_BYTES)?;
         }
         Ok(())
     }
 
-    /// Ends a session of the user that has the most of a resource, if that is more than `user` would have with `wanted`
-    /// more. Its largest session goes first, and among equal ones the one that has not fetched for the longest time.
-    fn evict(&mut self, user: &Principal, wanted: usize, size: impl Fn(&Session) -> usize) -> Result<(), ErrorCode> {
-        let mut totals = BTreeMap::<&Principal, usize>::new();
-        self.sessions.values().for_each(|session| *totals.entry(&session.user).or_default() += size(session));
-        let own = totals.get(user).copied().unwrap_or(0) + wanted;
-        let rank = |session: &Session| (totals[&session.user], size(session), Reverse(session.latest_fetch));
-        let richer = self.sessions.iter().filter(|(_, session)| own < totals[&session.user]);
-        let victim =
-            richer.max_by_key(|(_, session)| rank(session)).ok_or(ErrorCode::ShareSessionLimitReached)?.0.clone();
+    /// Ends a session of the [donor](Tally::donor) of a resource. Its largest session goes first, and among equal ones the
+    /// one that has not fetched for the longest time.
+    fn evict(
+        &mut self,
+        user: &Principal,
+        wanted: usize,
+        missing: usize,
+        size: fn(&Session) -> usize,
+    ) -> Result<(), ErrorCode> {
+        let mut tally = Tally::default();
+        self.sessions.values().for_each(|session| tally.add(&session.user, size(session)));
+        let donor = tally.donor(&user, wanted, missing).copied();
+        let candidates = self.sessions.iter().filter(|(_, session)| Some(&session.user) == donor);
+        let largest = candidates.max_by_key(|(_, session)| (size(session), Reverse(session.latest_fetch)));
+        let victim = largest.ok_or(ErrorCode::ShareSessionLimitReached)?.0.clone();
         self.close(&victim);
         self.evicted.push(victim);
         Ok(())

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicName};
+use ottla_waiting::Need;
 
 use crate::consumer::request::JOIN;
 use crate::events::LAST_REBALANCE_BYTES;
@@ -30,17 +31,6 @@ const PENDING_GROUP_BYTES: usize = 700;
 const LAG_GROUP_BYTES: usize = 2000;
 const LAG_TOPIC_BYTES: usize = 1200;
 const LAG_OFFSET_BYTES: usize = 600;
-
-/// Why memory is needed. When it is short, the needs are refused in this order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Need {
-    /// A new group.
-    Creation,
-    /// A new member, or an offset for a new partition from a non-member.
-    Growth,
-    /// The commits and rebalances of existing members, and the return of an idle group.
-    Upkeep,
-}
 
 impl<To> Shard<To> {
     /// Sets whether the estimates include the measuring of lag. Returns whether that has changed.

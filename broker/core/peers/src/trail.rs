@@ -2,8 +2,8 @@
 //!
 //! The crate `node` takes them from the queue to the audit topic.
 //!
-//! Users share the memory of the queue, and that of the counts of recurring events. The last quarter of each is only for
-//! users who hold less than remains, so that one user's flood costs the others no event.
+//! Users share the memory of the queue, and that of the counts of recurring events, by the
+//! [rule of fairness](ottla_waiting::fairness). So one user's flood costs the others no event.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -14,13 +14,13 @@ use ottla_audit::{Action, Event, Kind};
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
 use ottla_vocabulary::{Duration, Instant, NodeId, Now, Uuid};
-use ottla_waiting::{Charge, Lock, LogLimit, Rank, Usage};
+use ottla_waiting::{Charge, Lock, LogLimit, Rank, Tally, Usage};
 
 const LOGGER: &str = "ottla_audit";
 /// The most memory of the queue, and of the counts. Under a limit, each has an eighth of the meters' budget.
-const BYTES_MAX: u64 = 8 << 20;
+const BYTES_MAX: usize = 8 << 20;
 /// The memory of one count, and that of a queued event besides its text.
-const ENTRY_BYTES: u64 = 48;
+const ENTRY_BYTES: usize = 48;
 /// Every produce may look up its count, so the threads must not all share one lock.
 const SHARDS: usize = 16;
 /// The time after which repeated events are recorded again.
@@ -41,7 +41,7 @@ pub struct Trail {
     /// Keeps clients from computing names whose hashes collide.
     salt: Uuid,
     is_queued: bool,
-    bytes_max: u64,
+    bytes_max: usize,
     queue: Lock<Queue>,
     counts: [Lock<Counts>; SHARDS],
     /// The dropped events that no gap has reported yet.
@@ -65,8 +65,7 @@ pub struct TrailMeters {
 struct Queue {
     /// Each with the hash of its user.
     events: VecDeque<(u64, String)>,
-    bytes: u64,
-    bytes_by_user: BTreeMap<u64, u64>,
+    bytes: Tally<u64>,
     memory: Charge,
 }
 
@@ -74,7 +73,8 @@ struct Queue {
 struct Counts {
     /// By the hashes of the user and of the event.
     by_hash: BTreeMap<(u64, u64), u8>,
-    entries_by_user: BTreeMap<u64, u64>,
+    /// The counts of each user, and one more for its entry here.
+    entries: Tally<u64>,
     period_end: Instant,
     memory: Charge,
 }
@@ -84,19 +84,18 @@ impl Trail {
     pub fn new(config: &BrokerConfig, salt: Uuid, usage: &Arc<Usage>) -> Trail {
         let counts = || Counts {
             by_hash: BTreeMap::new(),
-            entries_by_user: BTreeMap::new(),
+            entries: Tally::default(),
             period_end: Instant::default(),
             memory: usage.charge(0),
         };
-        let queue =
-            Queue { events: VecDeque::new(), bytes: 0, bytes_by_user: BTreeMap::new(), memory: usage.charge(0) };
+        let queue = Queue { events: VecDeque::new(), bytes: Tally::default(), memory: usage.charge(0) };
         Trail {
             meters: TrailMeters::default(),
             node: config.node_id,
             salt,
             // A separate controller has no credentials for the brokers' listener.
             is_queued: config.ottla.audit.has_topic() && config.roles.broker,
-            bytes_max: (config.memory_budget(Part::Meters) / 8).min(BYTES_MAX),
+            bytes_max: (config.memory_budget(Part::Meters) as usize / 8).min(BYTES_MAX),
             queue: Lock::new(RANK, queue),
             counts: std::array::from_fn(|_| Lock::new(RANK, counts())),
             unreported: AtomicU64::new(0),
@@ -154,14 +153,14 @@ impl Trail {
         self.counts[event as usize % SHARDS].with(|counts| {
             if counts.period_end <= now {
                 counts.by_hash.clear();
-                counts.entries_by_user.clear();
+                counts.entries = Tally::default();
                 counts.period_end = now + PERIOD;
             }
             if let Some(count) = counts.by_hash.get_mut(&(user, event)) {
                 *count = count.saturating_add(1);
                 return *count;
             }
-            counts.begin((user, event), self.bytes_max / ENTRY_BYTES / SHARDS as u64);
+            counts.begin((user, event), self.bytes_max / ENTRY_BYTES / SHARDS);
             1
         })
     }
@@ -233,30 +232,22 @@ impl Trail {
     pub fn remove(&self, count: usize) {
         self.queue.with(|queue| {
             for (user, event) in queue.events.drain(..count) {
-                let bytes = event.len() as u64 + ENTRY_BYTES;
-                queue.bytes -= bytes;
-                let held = queue.bytes_by_user.entry(user).or_default();
-                *held -= bytes;
-                if *held == 0 {
-                    queue.bytes_by_user.remove(&user);
-                }
+                queue.bytes.replace(user, event.len() + ENTRY_BYTES, 0);
             }
             queue.events.shrink_to(2 * queue.events.len());
-            queue.memory.resize(queue.bytes);
+            queue.memory.resize(queue.bytes.total() as u64);
         });
     }
 
     /// Queues all lines or none. An empty queue takes any, so that a large event cannot block its sender.
-    fn push(&self, user: u64, lines: &str, bytes_max: u64) -> bool {
-        let bytes: u64 = lines.lines().map(|line| line.len() as u64 + ENTRY_BYTES).sum();
+    fn push(&self, user: u64, lines: &str, bytes_max: usize) -> bool {
+        let bytes = lines.lines().map(|line| line.len() + ENTRY_BYTES).sum();
         self.queue.with(|queue| {
-            let held = queue.bytes_by_user.get(&user).copied().unwrap_or(0);
-            let fits = queue.events.is_empty() || has_room(queue.bytes + bytes, held, bytes_max);
+            let fits = queue.events.is_empty() || bytes <= queue.bytes.room(&user, bytes_max);
             if fits {
                 queue.events.extend(lines.lines().map(|line| (user, line.to_owned())));
-                queue.bytes_by_user.insert(user, held + bytes);
-                queue.bytes += bytes;
-                queue.memory.resize(queue.bytes);
+                queue.bytes.add(user, bytes);
+                queue.memory.resize(queue.bytes.total() as u64);
             }
             fits
         })
@@ -271,10 +262,10 @@ impl Trail {
 
 impl Counts {
     /// Begins a count. A user without room gives up another of its counts, or else gets none.
-    fn begin(&mut self, (user, event): (u64, u64), entries_max: u64) {
-        let held = self.entries_by_user.get(&user).copied().unwrap_or(0);
-        if has_room(self.entries() + 2, held, entries_max) {
-            self.entries_by_user.insert(user, held + 1);
+    fn begin(&mut self, (user, event): (u64, u64), entries_max: usize) {
+        let wanted = if self.entries.of(&user) == 0 { 2 } else { 1 };
+        if wanted <= self.entries.room(&user, entries_max) {
+            self.entries.add(user, wanted);
         } else {
             // The next hash is a random choice.
             let mut own = self
@@ -285,15 +276,6 @@ impl Counts {
             self.by_hash.remove(&forgotten);
         }
         self.by_hash.insert((user, event), 1);
-        self.memory.resize(self.entries() * ENTRY_BYTES);
+        self.memory.resize((self.entries.total() * ENTRY_BYTES) as u64);
     }
-
-    fn entries(&self) -> u64 {
-        (self.by_hash.len() + self.entries_by_user.len()) as u64
-    }
-}
-
-/// Returns whether all users may reach this total through one who holds so much already.
-fn has_room(total: u64, held: u64, total_max: u64) -> bool {
-    total <= total_max / 4 * 3 || total + held <= total_max
 }

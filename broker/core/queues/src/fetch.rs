@@ -5,13 +5,12 @@ use std::sync::Arc;
 
 use ottla_commit_log::{ReadLimits, Span};
 use ottla_config::broker::delivery::DeliveryRules;
-use ottla_coordinators::Need;
 use ottla_delivery::sessions::{Member, Place, Turn};
 use ottla_delivery::{Acquired, Batch, Demand};
 use ottla_replicas::counts::TopicCount;
 use ottla_replicas::partition::{Isolation, Outline};
 use ottla_vocabulary::{Duration, Instant, Offset, Principal};
-use ottla_waiting::{Disk, Inbox, MaybeReady, Ticket, before};
+use ottla_waiting::{Disk, Inbox, MaybeReady, Need, Ticket, before};
 use ottla_wire::ErrorCode;
 
 use crate::queue::{Queue, State};
@@ -102,8 +101,8 @@ impl Queues {
     /// Returns how many records a queue has memory for. The lowest need leaves its user room to open further queues.
     fn affordable(&self, state: &State) -> i64 {
         // Records in flight become saved state, which outlives its queue and cannot be refused.
-        let room = self.pool.room(&state.lease, Need::Creation).filter(|_| !self.pool.is_part_exceeded());
-        state.window.affordable(room.unwrap_or(0))
+        let room = if self.pool.is_part_exceeded() { 0 } else { self.pool.room(&state.lease, Need::Creation) };
+        state.window.affordable(room)
     }
 }
 

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use ottla_config::broker::delivery::DeliveryRules;
-use ottla_coordinators::Lease;
 use ottla_delivery::sessions::Place;
 use ottla_delivery::{Revision, Window};
 use ottla_replicas::partition::{Isolation, Partition, Readable};
 use ottla_vocabulary::{Instant, LeaderEpoch, Offset};
-use ottla_waiting::{Inbox, Watched, ranks};
+use ottla_waiting::{Inbox, Lease, Watched, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::meters::QueueMeters;

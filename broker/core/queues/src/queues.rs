@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use ottla_config::broker::delivery::DeliveryRules;
 use ottla_config::memory::Part;
 use ottla_controller::ControllerThread;
-use ottla_coordinators::{Need, Pool, ShareStates};
+use ottla_coordinators::{Pool, ShareStates};
 use ottla_delivery::Acknowledgements;
 use ottla_delivery::sessions::{Connection, Member, Place, Sessions};
 use ottla_metadata::decide::Refusal;
@@ -17,7 +17,7 @@ use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
 use ottla_replicas::partition::Isolation;
 use ottla_vocabulary::{Duration, Instant, Principal};
-use ottla_waiting::{BoxFuture, Charge, Disks, Lock, Timer, all, before, ranks};
+use ottla_waiting::{BoxFuture, Charge, Disks, Lock, Need, Timer, all, before, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::queue::Queue;

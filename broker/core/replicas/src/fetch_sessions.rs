@@ -5,7 +5,6 @@
 
 mod eviction;
 mod kept;
-mod shares;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -14,11 +13,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use ottla_vocabulary::{Instant, Map, NodeId, Offset, Principal, TopicId};
 use ottla_waiting::{Charge, Lock, Usage, ranks};
 use ottla_wire::ErrorCode;
+use parking_lot::Mutex;
 
-use self::eviction::Candidates;
+use self::eviction::{Candidates, Consumers};
 pub use self::kept::LastFetch;
 use self::kept::LastFetches;
-use self::shares::{Shares, Shortage};
 use crate::fetch_session::Session;
 pub use crate::fetch_session::{Limits, PartitionAnswer, Progress};
 use crate::partition::{PartitionRequest, Place, TopicKey};
@@ -202,7 +201,8 @@ struct Table {
     places_max: usize,
     /// The partitions of all shards.
     places: Arc<AtomicUsize>,
-    shares: Arc<Shares>,
+    /// No other lock is taken while it is locked.
+    consumers: Arc<Mutex<Consumers>>,
     usage: Arc<Usage>,
     next_id: i32,
     id_step: i32,
@@ -228,13 +228,13 @@ impl FetchSessions {
     /// without a session.
     pub fn new(slots_max: usize, usage: &Arc<Usage>, bytes_max: u64, first_id: i32) -> FetchSessions {
         let (count, places) = (1 << (slots_max / SHARD_SLOTS_MIN).clamp(1, SHARDS_MAX).ilog2(), Arc::default());
-        let shares = Arc::default();
+        let consumers = Arc::default();
         let table = |index: usize| Table {
             slots: Map::default(),
             slots_max: (slots_max + index) / count,
             places_max: PLACES_MAX.min((bytes_max / PLACE_BYTES) as usize),
             places: Arc::clone(&places),
-            shares: Arc::clone(&shares),
+            consumers: Arc::clone(&consumers),
             usage: Arc::clone(usage),
             next_id: (first_id.max(1) as usize / count * count + index) as i32,
             id_step: count as i32,
@@ -352,11 +352,20 @@ impl Table {
     /// Chooses a session of another user, in any shard, for one that has found no room here.
     fn choose_yielding(&self, owner: &Owner, places: usize) -> Option<i32> {
         let missing = (self.places() + places).saturating_sub(self.places_max);
-        if missing == 0 {
-            return self.shares.choose(&owner.principal, Shortage::Slot);
+        if 0 < missing {
+            self.usage.count_refusal();
         }
-        self.usage.count_refusal();
-        self.shares.choose(&owner.principal, Shortage::Places { wanted: places, missing })
+        self.consumers.lock().choose(&owner.principal, places, missing)
+    }
+
+    /// Counts a change in the number of a session's partitions.
+    fn count(&mut self, id: i32, before: usize, after: usize) {
+        let Some(slot) = self.slots.get_mut(&id) else { return };
+        slot.charge.resize(after as u64 * PLACE_BYTES);
+        self.places.fetch_add(after.wrapping_sub(before), Ordering::Relaxed);
+        if !slot.kind.is_follower {
+            self.consumers.lock().resize(&slot.owner.principal, id, before, after);
+        }
     }
 
     fn slot(&mut self, owner: &Owner, id: i32) -> Option<&mut Slot> {
@@ -380,12 +389,8 @@ impl Table {
 
     fn resize(&mut self, id: i32, places: usize) -> Resized {
         let Some(before) = self.candidates.resize(id, places) else { return Resized::Empty };
-        if before != places
-            && let Some(slot) = self.slots.get_mut(&id)
-        {
-            slot.charge.resize(places as u64 * PLACE_BYTES);
-            self.shares.set(slot, id, places);
-            self.places.fetch_add(places.wrapping_sub(before), Ordering::Relaxed);
+        if before != places {
+            self.count(id, before, places);
         }
         if before < places && self.places_max_for(self.slots[&id].kind) < self.places() {
             self.end(id);
@@ -414,12 +419,10 @@ impl Table {
             return (evicted, 0);
         }
         let id = self.draw_id();
-        self.places.fetch_add(places, Ordering::Relaxed);
         self.candidates.add(id, (kind.is_follower, places), now);
-        let charge = self.usage.charge(places as u64 * PLACE_BYTES);
-        let slot = Slot { owner: owner.clone(), kind, epoch: 1, session: None, charge };
-        self.shares.set(&slot, id, places);
-        self.slots.insert(id, slot);
+        self.slots
+            .insert(id, Slot { owner: owner.clone(), kind, epoch: 1, session: None, charge: self.usage.charge(0) });
+        self.count(id, 0, places);
         (evicted, id)
     }
 
@@ -436,10 +439,9 @@ impl Table {
     }
 
     fn end(&mut self, id: i32) -> Option<Session> {
-        let slot = self.slots.remove(&id)?;
-        self.places.fetch_sub(self.candidates.remove(id), Ordering::Relaxed);
-        self.shares.set(&slot, id, 0);
-        slot.session
+        let places = self.candidates.remove(id);
+        self.count(id, places, 0);
+        self.slots.remove(&id)?.session
     }
 }
 

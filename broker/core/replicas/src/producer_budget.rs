@@ -1,47 +1,41 @@
 //! Divides the memory for the state of producers among users. `partition/producers.rs` applies its decisions.
 //!
-//! Three quarters of the budget are open to everybody. The last quarter is a reserve for users who hold less than remains
-//! of it. A follower cannot refuse a producer, so the leader charges the user for every replica.
+//! A follower cannot refuse a producer, so the leader charges the user for every replica. State that was loaded or replicated
+//! has no user, and may fill the whole budget. So the last quarter is a reserve that only the producers admitted from it use up.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_vocabulary::{Duration, Instant, Principal};
-use ottla_waiting::{Charge, Usage};
-use parking_lot::Mutex;
+use ottla_vocabulary::{Instant, Principal};
+use ottla_waiting::{Budget, Charge, Lease, LogLimit, Need, Usage};
 
 /// The memory of one producer in one replica, with five batches and its [`Grant`].
 pub(crate) const PRODUCER_BYTES: u64 = 320;
-
-/// How often the refusals of one user are logged.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The memory for producers in all replicas of a broker.
 #[derive(Debug)]
 pub(crate) struct ProducerBudget {
     pub(crate) usage: Arc<Usage>,
-    /// Counted apart, because state that was loaded or replicated has no user, and may fill the whole budget.
     reserve: Arc<Usage>,
-    /// No other lock is taken while it is held.
-    users: Mutex<BTreeMap<Option<Principal>, User>>,
-}
-
-#[derive(Debug, Default)]
-struct User {
-    usage: Arc<Usage>,
-    next_warning: Instant,
+    /// Its leases do not count in `usage`, which has the replicas of this broker.
+    users: Budget,
+    warnings: LogLimit<1>,
 }
 
 /// The memory that a leader has granted to one producer in one partition.
 #[derive(Debug)]
 pub(crate) struct Grant {
-    _of_user: Charge,
+    _of_user: Lease,
     pub(crate) of_reserve: Option<Charge>,
 }
 
 impl ProducerBudget {
     pub(crate) fn new(usage: &Arc<Usage>) -> Arc<ProducerBudget> {
-        Arc::new(ProducerBudget { usage: Arc::clone(usage), reserve: Arc::default(), users: Mutex::default() })
+        Arc::new(ProducerBudget {
+            usage: Arc::clone(usage),
+            reserve: Arc::default(),
+            users: Budget::new(&Arc::default()),
+            warnings: LogLimit::default(),
+        })
     }
 
     /// Returns whether the broker has a memory limit.
@@ -49,24 +43,22 @@ impl ProducerBudget {
         self.usage.budget() != u64::MAX
     }
 
-    /// Returns whether the replicas hold more than the whole budget.
+    /// Returns whether the replicas use more than the whole budget.
     pub(crate) fn is_exceeded(&self) -> bool {
         self.usage.budget() < self.usage.bytes()
     }
 
-    /// Returns whether the broker holds at most half of the budget.
+    /// Returns whether the broker uses at most half of the budget.
     pub(crate) fn is_ample(&self) -> bool {
         self.usage.bytes() <= self.usage.budget() / 2
     }
 
     /// Returns whether the broker or a user is close enough to refusals that idle producers should be forgotten.
     pub(crate) fn is_short(&self) -> bool {
-        let mut users = self.users.lock();
-        users.retain(|_, user| 0 < user.usage.bytes());
-        !self.is_ample() || users.values().any(|user| self.usage.budget() / 2 < user.usage.bytes())
+        !self.is_ample() || self.usage.budget() / 2 < self.users.heaviest_bytes()
     }
 
-    /// Returns how many producers each of so many partitions may hold in all its replicas without causing a shortage.
+    /// Returns how many producers each of so many partitions may have in all its replicas without causing a shortage.
     pub(crate) fn fair_share(&self, partitions: usize) -> usize {
         (self.usage.budget() / 4 / PRODUCER_BYTES) as usize / partitions.max(1)
     }
@@ -80,24 +72,26 @@ impl ProducerBudget {
         now: Instant,
     ) -> Option<Grant> {
         let bytes = PRODUCER_BYTES * replicas as u64;
+        let mut lease = self.users.lease(principal);
         let reserve_max = self.usage.budget() / 4;
-        let mut users = self.users.lock();
-        let user = users.entry(principal.cloned()).or_default();
-        let held_bytes = user.usage.bytes();
-        let needs_reserve = is_new && self.usage.budget() - reserve_max <= self.usage.bytes().max(held_bytes);
-        if !needs_reserve || held_bytes + self.reserve.bytes() < reserve_max {
-            let of_reserve = needs_reserve.then(|| self.reserve.charge(bytes));
-            return Some(Grant { _of_user: user.usage.charge(bytes), of_reserve });
+        let used = self.usage.bytes().max(lease.user_bytes()) + bytes;
+        // Outside the reserve, a user has at most three times the free memory, which the rule always allows.
+        if !is_new || used + reserve_max <= self.usage.budget() {
+            lease.resize(bytes as usize);
+            return Some(Grant { _of_user: lease, of_reserve: None });
+        }
+        let of_reserve = Some(self.reserve.charge(bytes));
+        if lease.try_grow(bytes as usize, Need::Creation, |_| reserve_max.saturating_sub(self.reserve.bytes())) {
+            return Some(Grant { _of_user: lease, of_reserve });
         }
         self.usage.count_refusal();
-        if user.next_warning <= now {
-            user.next_warning = now + WARNING_INTERVAL;
-            drop(users);
+        self.warnings.write(now, |omitted_before| {
             tracing::warn!(
                 principal = ?principal.map_or_else(|| "(unknown)".to_owned(), Principal::to_string),
+                omitted_before,
                 "refusing a user's new producers until idle ones expire; reuse producers, or raise the broker's memory limit"
             );
-        }
+        });
         None
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use ottla_records::Codec;
 use ottla_vocabulary::{Duration, Instant, Uuid};
+use ottla_waiting::Tally;
 use ottla_wire::ErrorCode;
 
 use crate::series::{Series, label_value};
@@ -29,18 +30,11 @@ const INSTANCE_BYTES: usize = 512;
 pub struct Instances {
     by_key: BTreeMap<Key, Instance>,
     by_expiry: BTreeSet<(Instant, Key)>,
-    shares: BTreeMap<Arc<str>, Share>,
-    series_bytes: usize,
+    instances: Tally<Arc<str>>,
+    series_bytes: Tally<Arc<str>>,
     counts: Counts,
     /// A quarter is for instances, and half for the text of series.
     budget_bytes: Option<usize>,
-}
-
-/// One user's part of the bounded resources.
-#[derive(Clone, Copy, Debug, Default)]
-struct Share {
-    instances: usize,
-    series_bytes: usize,
 }
 
 /// Counters since the start of the node.
@@ -103,7 +97,7 @@ impl Instances {
 
     /// Returns the memory of the instances. A series takes about half as much again as its text.
     pub fn memory_bytes(&self) -> usize {
-        self.by_key.len() * INSTANCE_BYTES + self.series_bytes / 2 * 3
+        self.by_key.len() * INSTANCE_BYTES + self.series_bytes.total() / 2 * 3
     }
 
     /// Handles a client's request for its subscription.
@@ -179,7 +173,7 @@ impl Instances {
         self.expire(now);
         if !self.by_key.contains_key(&key) {
             self.make_room_for_instance(&key.0);
-            self.shares.entry(Arc::clone(&key.0)).or_default().instances += 1;
+            self.instances.add(Arc::clone(&key.0), 1);
         }
         let expiry = now + LIFETIME_MIN.max(3 * subscription.interval);
         let new = || Instance { of, turn: Turn::default(), expiry, series: Arc::default() };
@@ -202,26 +196,23 @@ impl Instances {
         if self.by_key.len() < INSTANCES_MAX.min(self.budget_bytes.unwrap_or(usize::MAX) / 4 / INSTANCE_BYTES) {
             return;
         }
-        let heaviest = self.shares.iter().max_by_key(|(other, share)| (share.instances, *other == user));
-        let first = heaviest.and_then(|(heaviest, _)| self.by_expiry.iter().find(|(_, (other, _))| other == heaviest));
-        if let Some(first) = first.cloned() {
+        // An instance cannot be refused. Without a donor, it replaces one of its own user's, if there is one.
+        let donor = self.instances.donor(user, 1, 1).or(self.instances.find(user)).or(self.instances.heaviest());
+        if let Some(first) = self.by_expiry.iter().find(|(_, (other, _))| Some(other) == donor).cloned() {
             self.forget(&first);
         }
     }
 
-    /// Drops series of the heaviest user until `bytes` more fit, unless `user` would then be the heaviest. Returns whether they fit.
-    fn make_room_for_series(&mut self, user: &str, bytes: usize) -> bool {
+    /// Drops series of the [donor](Tally::donor) until `bytes` more fit. Returns whether they fit.
+    fn make_room_for_series(&mut self, user: &Arc<str>, bytes: usize) -> bool {
         let bytes_max = SERIES_BYTES_MAX.min(self.budget_bytes.unwrap_or(usize::MAX) / 2);
-        let mut excess = (self.series_bytes + bytes).saturating_sub(bytes_max);
+        let mut excess = (self.series_bytes.total() + bytes).saturating_sub(bytes_max);
         if excess == 0 {
             return true;
         }
-        let own = self.shares.get(user).map_or(0, |share| share.series_bytes) + bytes;
-        let heaviest = self.shares.iter().max_by_key(|(_, share)| share.series_bytes);
-        let Some((heaviest, _)) = heaviest.filter(|(_, share)| own < share.series_bytes) else { return false };
-        // That user has more than `bytes`, so its series cover the excess.
+        let Some(donor) = self.series_bytes.donor(user, bytes, excess) else { return false };
         let mut displaced = Vec::new();
-        for (key, instance) in self.by_key.range((Arc::clone(heaviest), Uuid::ZERO)..) {
+        for (key, instance) in self.by_key.range((Arc::clone(donor), Uuid::ZERO)..) {
             if 0 < instance.series.bytes() {
                 excess = excess.saturating_sub(instance.series.bytes());
                 self.counts.dropped += instance.series.iter().count() as u64;
@@ -239,9 +230,8 @@ impl Instances {
 
     /// Returns the previous series of an instance, or `None` if it is unknown.
     fn replace_series(&mut self, key: &Key, series: Series) -> Option<Arc<Series>> {
-        let (instance, share) = (self.by_key.get_mut(key)?, self.shares.get_mut(&key.0)?);
-        share.series_bytes = share.series_bytes - instance.series.bytes() + series.bytes();
-        self.series_bytes = self.series_bytes - instance.series.bytes() + series.bytes();
+        let instance = self.by_key.get_mut(key)?;
+        self.series_bytes.replace(Arc::clone(&key.0), instance.series.bytes(), series.bytes());
         Some(std::mem::replace(&mut instance.series, Arc::new(series)))
     }
 
@@ -249,11 +239,7 @@ impl Instances {
         self.replace_series(key, Series::default());
         self.by_expiry.remove(entry);
         self.by_key.remove(key);
-        let share = self.shares.get_mut(&key.0).expect("every instance is counted for its user");
-        share.instances -= 1;
-        if share.instances == 0 {
-            self.shares.remove(&key.0);
-        }
+        self.instances.replace(Arc::clone(&key.0), 1, 0);
     }
 }
 
@@ -363,11 +349,12 @@ mod tests {
                 200 => push_as(&mut instances, "late", number),
                 _ => {}
             }
-            assert!(instances.by_key.len() <= INSTANCES_MAX && instances.series_bytes <= SERIES_BYTES_MAX);
+            assert!(instances.by_key.len() <= INSTANCES_MAX && instances.series_bytes.total() <= SERIES_BYTES_MAX);
         }
         assert!(0 < instances.counts.dropped);
         assert!(has_series(&instances, "early") && has_series(&instances, "late"));
         assert!(instances.measure(Instant::from_millis(80_000)).1.is_empty());
-        assert_eq!((instances.by_expiry.len(), instances.shares.len(), instances.series_bytes), (0, 0, 0));
+        assert!(instances.by_expiry.is_empty());
+        assert_eq!([instances.instances, instances.series_bytes], [Tally::default(), Tally::default()]);
     }
 }

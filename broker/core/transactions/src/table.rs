@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_replicated::Machine;
 use ottla_vocabulary::{Offset, Principal, Timestamp};
+use ottla_waiting::Tally;
 
 use crate::record::Record;
 use crate::transaction::{State, Transaction, TransactionalId};
@@ -28,9 +29,8 @@ pub struct Table {
     /// Ids without a transaction, by owner and the time of their last change.
     idle: BTreeSet<(Owner, Timestamp, TransactionalId)>,
     /// The memory of each owner's ids.
-    owners: BTreeMap<Owner, usize>,
-    /// The memory of the ids, and that of the partitions of their transactions.
-    id_bytes: usize,
+    owners: Tally<Owner>,
+    /// The memory of the partitions of all transactions.
     partition_bytes: usize,
 }
 
@@ -61,12 +61,17 @@ impl Table {
     /// Returns the size.
     pub fn counts(&self) -> Counts {
         let (ids, ongoing) = (self.by_id.len(), self.ongoing.len());
-        Counts { ids, ongoing, prepared: ids - ongoing - self.idle.len(), bytes: self.id_bytes + self.partition_bytes }
+        Counts {
+            ids,
+            ongoing,
+            prepared: ids - ongoing - self.idle.len(),
+            bytes: self.id_bytes() + self.partition_bytes,
+        }
     }
 
     /// Returns the memory of the ids.
     pub fn id_bytes(&self) -> usize {
-        self.id_bytes
+        self.owners.total()
     }
 
     /// Returns the memory of the partitions of all transactions.
@@ -94,10 +99,9 @@ impl Table {
         from.take_while(move |(other, updated, _)| *other == owner && *updated <= time).map(|(.., id)| id)
     }
 
-    /// Returns the owner whose ids take the most memory, if that is more than `requester` would have with `bytes` more.
-    pub(crate) fn heavier_than(&self, requester: &Owner, bytes: usize) -> Option<&Owner> {
-        let own = self.owners.get(requester).unwrap_or(&0) + bytes;
-        self.owners.iter().max_by_key(|(_, bytes)| **bytes).filter(|(_, bytes)| own < **bytes).map(|(owner, _)| owner)
+    /// Returns the owner whose ids must free `missing` bytes, so that `requester` can have `wanted` more.
+    pub(crate) fn donor(&self, requester: &Owner, wanted: usize, missing: usize) -> Option<&Owner> {
+        self.owners.donor(requester, wanted, missing)
     }
 
     /// Returns the owner of an id.
@@ -108,13 +112,12 @@ impl Table {
     /// Returns a principal as an owner. All ids of an owner share one copy of its name.
     fn intern(&self, principal: &Principal) -> Owner {
         let owner = Some(Arc::new(principal.clone()));
-        self.owners.get_key_value(&owner).map_or(owner, |(known, _)| known.clone())
+        self.owners.find(&owner).cloned().unwrap_or(owner)
     }
 
     fn insert(&mut self, id: TransactionalId, transaction: Transaction, owner: Owner) {
-        self.id_bytes += bytes_of_id(&id);
         self.partition_bytes += bytes_of_partitions(&transaction);
-        *self.owners.entry(owner.clone()).or_default() += bytes_of_id(&id);
+        self.owners.add(owner.clone(), bytes_of_id(&id));
         match transaction.state {
             State::Ongoing => self.ongoing.insert((deadline(&transaction), id.clone())),
             State::Empty | State::Complete(_) => self.idle.insert((owner.clone(), transaction.updated, id.clone())),
@@ -126,13 +129,8 @@ impl Table {
     /// Removes an id, and returns its owner.
     fn remove(&mut self, id: &TransactionalId) -> Owner {
         let (id, (transaction, owner)) = self.by_id.remove_entry(id)?;
-        self.id_bytes -= bytes_of_id(&id);
         self.partition_bytes -= bytes_of_partitions(&transaction);
-        let owned = self.owners.get_mut(&owner).expect("every id is charged to its owner");
-        *owned -= bytes_of_id(&id);
-        if *owned == 0 {
-            self.owners.remove(&owner);
-        }
+        self.owners.replace(owner.clone(), bytes_of_id(&id), 0);
         match transaction.state {
             State::Ongoing => self.ongoing.remove(&(deadline(&transaction), id)),
             State::Empty | State::Complete(_) => self.idle.remove(&(owner.clone(), transaction.updated, id)),

@@ -6,7 +6,7 @@
 //!
 //! This crate knows nothing about partitions or requests, except that [`ranks`] lists the broker's locks in one place.
 //!
-//! Reading order: [`lock`], [`watched`], [`wake_together`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`backlog`], [`Entropy`], [`WallClock`], [`Timer`], [`LogLimit`], [`simulation`].
+//! Reading order: [`lock`], [`watched`], [`wake_together`], [`Due`], [`runtime`], [`blocking`], [`Team`], [`join`], `vacancies`, [`account`], [`Usage`], [`fairness`], [`Budget`], [`backlog`], [`Entropy`], [`WallClock`], [`Timer`], [`LogLimit`], [`simulation`].
 //!
 //! ```
 //! use ottla_vocabulary::Offset;
@@ -26,9 +26,11 @@
 pub mod account;
 pub mod backlog;
 mod blocking;
+mod budget;
 mod cancel;
 mod due;
 mod entropy;
+pub mod fairness;
 mod histogram;
 pub mod join;
 pub mod lock;
@@ -47,9 +49,11 @@ pub mod watched;
 
 pub use account::Account;
 pub use blocking::{HandOver, blocking, set_hand_over};
+pub use budget::{Budget, Lease};
 pub use cancel::OnCancel;
 pub use due::Due;
 pub use entropy::Entropy;
+pub use fairness::{Need, Tally};
 pub use histogram::Histogram;
 pub use join::all;
 pub use lock::{Lock, Rank};

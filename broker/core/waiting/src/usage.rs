@@ -25,7 +25,7 @@ impl Default for Usage {
 }
 
 impl Usage {
-    /// Creates a counter with a budget. Its users enforce that, each in its own way.
+    /// Creates a counter with a budget. It only counts: [`fairness`](crate::fairness) decides who gets the memory.
     pub fn within(budget: u64) -> Usage {
         Usage { bytes: AtomicU64::new(0), budget: AtomicU64::new(budget), refusals: AtomicU64::new(0) }
     }
@@ -71,13 +71,18 @@ impl Usage {
         charge.resize(bytes);
         charge
     }
+
+    /// Adds a number of bytes that wraps around if it is negative.
+    pub(crate) fn add(&self, change: u64) {
+        self.bytes.fetch_add(change, Ordering::Relaxed);
+    }
 }
 
 impl Charge {
     /// Changes the number of counted bytes.
     pub fn resize(&mut self, bytes: u64) {
         if bytes != self.bytes {
-            self.usage.bytes.fetch_add(bytes.wrapping_sub(self.bytes), Ordering::Relaxed);
+            self.usage.add(bytes.wrapping_sub(self.bytes));
             self.bytes = bytes;
         }
     }

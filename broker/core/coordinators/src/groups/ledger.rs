@@ -5,17 +5,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_groups::memory::Need;
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Duration, GroupId, Instant, Principal};
-use ottla_waiting::Charge;
+use ottla_waiting::{Charge, Lease, Need};
 use ottla_wire::ErrorCode;
 
 use super::GroupShard;
-use crate::pool::{Lease, Pool, Share};
+use crate::pool::{Pool, Share};
 
 /// How long a group keeps memory that it no longer uses, so that members which restart find their room again.
-const HOLD: Duration = Duration::from_secs(120);
+const KEEP_TIME: Duration = Duration::from_secs(120);
 
 /// The accounts of one shard. There are none without a memory limit.
 #[derive(Debug)]
@@ -70,7 +69,7 @@ impl Ledger {
     }
 
     pub(super) fn owner(&self, group: &GroupId) -> Option<&Principal> {
-        self.accounts.get(group)?.lease.owner()
+        self.accounts.get(group)?.lease.user()
     }
 
     pub(super) fn set_owner(&mut self, group: &GroupId, owner: &Principal) {
@@ -102,7 +101,7 @@ impl Ledger {
         let wanted = account.used_bytes + growth;
         // A count visits the whole group. Unless memory is short, it waits until the estimate has risen by a sixteenth.
         let is_outdated = account.counted_bytes + account.counted_bytes / 16 < wanted;
-        let is_short = pool.room(&account.lease, Need::Creation).is_none_or(|room| room < growth);
+        let is_short = pool.room(&account.lease, Need::Creation) < growth;
         if account.lease.bytes() < wanted && (is_outdated || is_short) {
             account.count(shard, &claim.group);
         }
@@ -139,12 +138,13 @@ impl Ledger {
         for group in shard.group_ids() {
             let account = self.account(group);
             account.count(shard, group);
-            if account.lease.bytes() <= account.used_bytes || *account.release_at.get_or_insert(now + HOLD) <= now {
+            if account.lease.bytes() <= account.used_bytes || *account.release_at.get_or_insert(now + KEEP_TIME) <= now
+            {
                 account.lease.resize(account.used_bytes);
                 account.release_at = None;
             }
             if account.release_at.is_some() {
-                self.due = Some(now + HOLD);
+                self.due = Some(now + KEEP_TIME);
             }
         }
         self.share.resize(share_bytes);

@@ -5,21 +5,20 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use ottla_config::BrokerConfig;
-use ottla_groups::memory::Need;
 use ottla_metadata::image::features::TRANSACTION_VERSION;
 use ottla_transactions::table::{Counts, Table, bytes_of_partitions};
 use ottla_transactions::{
     Ending, Host, Producer, ProducerEvent, Record, Reply, Settings, Shard, State, TransactionVersion, TransactionalId,
 };
 use ottla_vocabulary::{Instant, Now, Offset, Principal, ProducerId};
-use ottla_waiting::{Charge, clipped};
+use ottla_waiting::{Charge, Lease, Need, clipped};
 use ottla_wire::ErrorCode;
 
 use super::{Gauges, Shared, Transactions};
 use crate::hosted::Hosted;
 use crate::journal::{Journal, NewRecord, To};
 use crate::load::{Entry, Kind, Replayed};
-use crate::pool::{Lease, Share};
+use crate::pool::Share;
 
 /// The most memory for the transactional ids of a cluster, divided among the partitions of `__transaction_state`. It holds about 750,000 ids.
 const IDS_BYTES_MAX: usize = 256 << 20;

@@ -1,9 +1,10 @@
-//! Chooses the session to evict, by Kafka's rules and without a scan. A client that gets no session asks again in every
-//! fetch, so a refusal must be cheap.
+//! Chooses the session to evict, by Kafka's rules or else from the heaviest user. A client that gets no session asks again
+//! in every fetch, so a refusal must be cheap.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_vocabulary::{Duration, Instant};
+use ottla_vocabulary::{Duration, Instant, Principal};
+use ottla_waiting::Tally;
 
 /// How long Kafka keeps an unused fetch session (`min.incremental.fetch.session.eviction.ms`).
 const EVICTION: Duration = Duration::from_secs(120);
@@ -81,5 +82,33 @@ impl Candidates {
         self.by_rank.insert((session.rank, id));
         self.young.insert((session.created, id));
         self.sessions.insert(id, session);
+    }
+}
+
+/// The sessions of consumers in all shards, by user.
+#[derive(Debug, Default)]
+pub(super) struct Consumers {
+    ids: BTreeSet<(Principal, i32)>,
+    slots: Tally<Principal>,
+    places: Tally<Principal>,
+}
+
+impl Consumers {
+    /// Changes a session's number of partitions, which is 0 before it begins and after it ends.
+    pub(super) fn resize(&mut self, user: &Principal, id: i32, before: usize, after: usize) {
+        self.places.replace(user.clone(), before, after);
+        self.slots.replace(user.clone(), before.min(1), after.min(1));
+        if after == 0 {
+            self.ids.remove(&(user.clone(), id));
+        } else {
+            self.ids.insert((user.clone(), id));
+        }
+    }
+
+    /// Chooses another user's session that yields to a new one. If no places are missing, the new one lacks a slot.
+    pub(super) fn choose(&self, user: &Principal, places: usize, missing: usize) -> Option<i32> {
+        let donor =
+            if missing == 0 { self.slots.donor(user, 1, 1)? } else { self.places.donor(user, places, missing)? };
+        self.ids.range(..=(donor.clone(), i32::MAX)).next_back().map(|(_, id)| *id)
     }
 }

@@ -1,8 +1,8 @@
 //! A coordinator with a memory limit, under a flood of one user.
 
 use ottla_groups::consumer::request::{Answer as Beat, Heartbeat};
-use ottla_groups::memory::Need;
 use ottla_groups::request::{Join, Leaving, Protocol, Sync};
+use ottla_waiting::{Lease, Need};
 
 use super::*;
 
@@ -152,7 +152,7 @@ fn a_flood_leaves_room_for_other_users_and_existing_groups_even_after_a_reload()
 }
 
 /// Grows a lease until it is refused.
-fn fill(pool: &Pool, lease: &mut crate::Lease, need: Need) {
+fn fill(pool: &Pool, lease: &mut Lease, need: Need) {
     while pool.grow(lease, lease.bytes() + 1000, need, Instant::default()) {}
 }
 
