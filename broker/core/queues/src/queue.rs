@@ -78,7 +78,7 @@ impl Queue {
 
     /// Estimates the memory of an empty queue and its task.
     pub(crate) fn empty_bytes(group: &str) -> usize {
-        4096 + 4 * group.len()
+        3600 + 4 * group.len()
     }
 
     pub(crate) fn bytes(&self) -> usize {

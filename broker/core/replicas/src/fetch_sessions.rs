@@ -29,6 +29,8 @@ const SHARDS_MAX: usize = 64;
 
 /// The memory of a partition in a session between two fetches.
 const PLACE_BYTES: u64 = 400;
+/// The memory of a session without its partitions. The number of slots bounds it.
+const SESSION_BYTES: u64 = 1400;
 /// The partitions of all sessions, whatever the budget.
 const PLACES_MAX: usize = 500_000;
 /// Followers' sessions may exceed the budget by this factor. Without a session, each of their fetches would take more.
@@ -361,7 +363,7 @@ impl Table {
     /// Counts a change in the number of a session's partitions.
     fn count(&mut self, id: i32, before: usize, after: usize) {
         let Some(slot) = self.slots.get_mut(&id) else { return };
-        slot.charge.resize(after as u64 * PLACE_BYTES);
+        slot.charge.resize(SESSION_BYTES + after as u64 * PLACE_BYTES);
         self.places.fetch_add(after.wrapping_sub(before), Ordering::Relaxed);
         if !slot.kind.is_follower {
             self.consumers.lock().resize(&slot.owner.principal, id, before, after);

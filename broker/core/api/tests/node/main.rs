@@ -27,6 +27,7 @@ mod requests;
 mod rights;
 mod sasl;
 mod share_groups;
+mod sizes;
 mod start;
 mod streams_groups;
 mod telemetry;

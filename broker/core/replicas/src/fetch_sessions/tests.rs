@@ -169,7 +169,7 @@ fn a_user_who_has_filled_the_cache_yields_half_of_it_to_another() {
             (0..2000).filter(|_| sessions.create(at(0), &owner, BY_ID, partitions) != 0).count()
         };
         assert_eq!(["heavy", "other", "heavy"].map(fill), [capacity, capacity / 2, 0]);
-        assert_eq!(usage.bytes(), (capacity * partitions) as u64 * PLACE_BYTES);
+        assert_eq!(usage.bytes(), capacity as u64 * (SESSION_BYTES + partitions as u64 * PLACE_BYTES));
     }
 }
 
