@@ -26,6 +26,8 @@ pub struct Pool {
     shares: Arc<Usage>,
     /// The least memory that was leased since the shares last changed. The pool had no chance to refuse it.
     inherited: Arc<AtomicU64>,
+    /// The sum over all [`Lease`]s.
+    leased: Arc<Usage>,
     budget: Budget,
     warnings: LogLimit<1>,
 }
@@ -42,13 +44,15 @@ impl Pool {
     /// Creates a pool for a percentage of a part's budget.
     pub fn new(view: &Arc<ClusterView>, part: Part, percent: u64) -> Pool {
         let part_bytes = view.config().memory_budget(part);
+        let leased = Arc::default();
         Pool {
             view: Arc::clone(view),
             part,
             bytes_max: if part_bytes < u64::MAX { Some(part_bytes / 100 * percent) } else { None },
             shares: Arc::default(),
             inherited: Arc::default(),
-            budget: Budget::new(view.usage(part)),
+            budget: Budget::counting_in(&[Arc::clone(&leased), Arc::clone(view.usage(part))]),
+            leased,
             warnings: LogLimit::default(),
         }
     }
@@ -63,7 +67,7 @@ impl Pool {
         if bytes <= lease.bytes() {
             return true;
         }
-        self.inherited.fetch_min(self.budget.leased_bytes(), Ordering::Relaxed);
+        self.inherited.fetch_min(self.leased.bytes(), Ordering::Relaxed);
         let is_allowed = lease.try_grow(bytes, need, |lease| self.free_bytes(lease));
         if !is_allowed {
             self.on_refused(lease.user(), now);
@@ -129,7 +133,7 @@ impl Pool {
             // A broker that is still loading, or leads few shards, gets as much as one of three equal replicas.
             shares => shares.max(bytes_max / 3),
         };
-        let leased = self.budget.leased_bytes();
+        let leased = self.leased.bytes();
         let inherited = self.inherited.load(Ordering::Relaxed).min(leased);
         // Inherited state needs some room to keep working.
         let capacity = if inherited <= usual / 10 * 9 { usual } else { inherited + inherited / 4 };

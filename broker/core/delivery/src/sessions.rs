@@ -22,7 +22,7 @@ const PARTITIONS_MAX: usize = 20_000;
 const ALL_PARTITIONS_MAX: usize = 1_000_000;
 
 /// The memory of a session without its names, and that of one of its partitions while a fetch waits.
-const SESSION_BYTES: usize = 400;
+const SESSION_BYTES: usize = 1024;
 const PARTITION_BYTES: usize = 300;
 
 /// A partition as a share session names it.
@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn sessions_stay_within_their_memory() {
-        let mut sessions = Sessions::new(10 * SESSION_BYTES);
+        let mut sessions = Sessions::new(10_000);
         let connection: Connection = (([127, 0, 0, 1], 1).into(), String::new());
         let mut open = |user: &str, id: usize| {
             let member = Member { group: user.into(), id: id.to_string().into() };

@@ -15,11 +15,11 @@ use crate::shard::Shard;
 use crate::share::request::Request as ShareRequest;
 
 /// Any group: its entries in the shard, in the budget and in a listing, and the first node of its offsets.
-const GROUP_BYTES: usize = 600;
+const GROUP_BYTES: usize = 700;
 /// A group that has had members.
-const TYPED_BYTES: usize = 1000 + LAST_REBALANCE_BYTES;
+const TYPED_BYTES: usize = 1200 + LAST_REBALANCE_BYTES;
 /// The first nodes of the maps of a group that has members.
-const ACTIVE_BYTES: usize = 2000;
+const ACTIVE_BYTES: usize = 2200;
 /// A classic member with its timer, or a pending member id.
 const MEMBER_BYTES: usize = 600;
 const OFFSET_BYTES: usize = 200;

@@ -244,7 +244,7 @@ impl Trail {
     fn push(&self, user: u64, lines: &str, bytes_max: usize) -> bool {
         let bytes = lines.lines().map(|line| line.len() + EVENT_BYTES).sum();
         self.queue.with(|queue| {
-            let fits = queue.events.is_empty() || bytes <= queue.bytes.room(&user, bytes_max);
+            let fits = queue.events.is_empty() || queue.bytes.has_room(&user, bytes, bytes_max);
             if fits {
                 queue.events.extend(lines.lines().map(|line| (user, line.to_owned())));
                 queue.bytes.add(user, bytes);
@@ -265,7 +265,7 @@ impl Counts {
     /// Begins a count. A user without room gives up another of its counts, or else gets none.
     fn begin(&mut self, (user, event): (u64, u64), entries_max: usize) {
         let wanted = if self.entries.of(&user) == 0 { 2 } else { 1 };
-        if wanted <= self.entries.room(&user, entries_max) {
+        if self.entries.has_room(&user, wanted, entries_max) {
             self.entries.add(user, wanted);
         } else {
             // The next hash is a random choice.

@@ -29,9 +29,9 @@ const SHARDS_MAX: usize = 64;
 
 /// The memory of a partition in a session between two fetches.
 const PLACE_BYTES: u64 = 400;
-/// The memory of a session without its partitions. The number of slots bounds it.
-const SESSION_BYTES: u64 = 1400;
-/// The partitions of all sessions, whatever the budget.
+/// A session itself takes as much memory as this many partitions.
+const SESSION_PLACES: usize = 5;
+/// The places of all sessions, whatever the budget.
 const PLACES_MAX: usize = 500_000;
 /// Followers' sessions may exceed the budget by this factor. Without a session, each of their fetches would take more.
 const FOLLOWERS_FACTOR: usize = 3;
@@ -201,7 +201,7 @@ struct Table {
     slots: Map<i32, Slot>,
     slots_max: usize,
     places_max: usize,
-    /// The partitions of all shards.
+    /// The [`places_for`] the sessions of all shards.
     places: Arc<AtomicUsize>,
     /// No other lock is taken while it is locked.
     consumers: Arc<Mutex<Consumers>>,
@@ -263,8 +263,10 @@ impl FetchSessions {
 
     /// Returns the numbers of sessions, of their partitions, and of evictions.
     pub fn metrics(&self) -> (usize, usize, u64) {
-        self.shards.iter().fold((0, 0, 0), |(sessions, _, evicted), shard| {
-            shard.with(|table| (sessions + table.slots.len(), table.places(), evicted + table.evicted))
+        self.shards.iter().fold((0, 0, 0), |(sessions, partitions, evicted), shard| {
+            shard.with(|table| {
+                (sessions + table.slots.len(), partitions + table.candidates.partitions(), evicted + table.evicted)
+            })
         })
     }
 
@@ -323,7 +325,11 @@ impl FetchSessions {
         loop {
             let (_evicted, id, yielding) = shard.with(|table| {
                 let (evicted, id) = table.create(now, owner, kind, places);
-                (evicted, id, if id == 0 && 0 < places { table.choose_yielding(owner, places) } else { None })
+                (
+                    evicted,
+                    id,
+                    if id == 0 && 0 < places { table.choose_yielding(owner, places_for(places)) } else { None },
+                )
             });
             let Some(yielding) = yielding else { return id };
             shard = self.shard(yielding);
@@ -333,6 +339,11 @@ impl FetchSessions {
             }));
         }
     }
+}
+
+/// Returns the memory of a session in units of [`PLACE_BYTES`]. A session without partitions is not kept.
+fn places_for(partitions: usize) -> usize {
+    if partitions == 0 { 0 } else { SESSION_PLACES + partitions }
 }
 
 /// The outcome of resizing a session.
@@ -363,7 +374,8 @@ impl Table {
     /// Counts a change in the number of a session's partitions.
     fn count(&mut self, id: i32, before: usize, after: usize) {
         let Some(slot) = self.slots.get_mut(&id) else { return };
-        slot.charge.resize(SESSION_BYTES + after as u64 * PLACE_BYTES);
+        let [before, after] = [before, after].map(places_for);
+        slot.charge.resize(after as u64 * PLACE_BYTES);
         self.places.fetch_add(after.wrapping_sub(before), Ordering::Relaxed);
         if !slot.kind.is_follower {
             self.consumers.lock().resize(&slot.owner.principal, id, before, after);
@@ -407,13 +419,13 @@ impl Table {
     }
 
     /// Creates a slot. Returns the evicted sessions and the new id, which is 0 if there is no room.
-    fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> (Vec<Session>, i32) {
-        let mut evicted = Vec::new();
+    fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, partitions: usize) -> (Vec<Session>, i32) {
+        let (mut evicted, places) = (Vec::new(), places_for(partitions));
         if places == 0 || self.slots_max == 0 || self.places_max_for(kind) < places {
             return (evicted, 0);
         }
         while self.slots_max <= self.slots.len() || self.places_max < self.places() + places {
-            let Some(id) = self.candidates.choose(now, (kind.is_follower, places)) else { break };
+            let Some(id) = self.candidates.choose(now, (kind.is_follower, partitions)) else { break };
             evicted.extend(self.end(id));
             self.evicted += 1;
         }
@@ -421,10 +433,10 @@ impl Table {
             return (evicted, 0);
         }
         let id = self.draw_id();
-        self.candidates.add(id, (kind.is_follower, places), now);
+        self.candidates.add(id, (kind.is_follower, partitions), now);
         self.slots
             .insert(id, Slot { owner: owner.clone(), kind, epoch: 1, session: None, charge: self.usage.charge(0) });
-        self.count(id, 0, places);
+        self.count(id, 0, partitions);
         (evicted, id)
     }
 

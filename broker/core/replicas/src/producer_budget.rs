@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use ottla_vocabulary::{Instant, Principal};
-use ottla_waiting::{Budget, Charge, Lease, LogLimit, Need, Usage};
+use ottla_waiting::{Budget, Charge, Lease, Need, Usage};
 
 /// The memory of one producer in one replica, with five batches and its [`Grant`].
 pub(crate) const PRODUCER_BYTES: u64 = 320;
@@ -18,7 +18,6 @@ pub(crate) struct ProducerBudget {
     reserve: Arc<Usage>,
     /// Its leases do not count in `usage`, which has the replicas of this broker.
     users: Budget,
-    warnings: LogLimit<1>,
 }
 
 /// The memory that a leader has granted to one producer in one partition.
@@ -30,12 +29,7 @@ pub(crate) struct Grant {
 
 impl ProducerBudget {
     pub(crate) fn new(usage: &Arc<Usage>) -> Arc<ProducerBudget> {
-        Arc::new(ProducerBudget {
-            usage: Arc::clone(usage),
-            reserve: Arc::default(),
-            users: Budget::new(&Arc::default()),
-            warnings: LogLimit::default(),
-        })
+        Arc::new(ProducerBudget { usage: Arc::clone(usage), reserve: Arc::default(), users: Budget::default() })
     }
 
     /// Returns whether the broker has a memory limit.
@@ -74,18 +68,16 @@ impl ProducerBudget {
         let bytes = PRODUCER_BYTES * replicas as u64;
         let mut lease = self.users.lease(principal);
         let reserve_max = self.usage.budget() / 4;
-        let used = self.usage.bytes().max(lease.user_bytes()) + bytes;
-        // Outside the reserve, a user has at most three times the free memory, which the rule always allows.
-        if !is_new || used + reserve_max <= self.usage.budget() {
+        if !is_new || self.usage.bytes().max(lease.user_bytes()) < self.usage.budget() - reserve_max {
             lease.resize(bytes as usize);
             return Some(Grant { _of_user: lease, of_reserve: None });
         }
         let of_reserve = Some(self.reserve.charge(bytes));
-        if lease.try_grow(bytes as usize, Need::Creation, |_| reserve_max.saturating_sub(self.reserve.bytes())) {
+        if lease.try_grow(bytes as usize, Need::Reserve, |_| reserve_max.saturating_sub(self.reserve.bytes())) {
             return Some(Grant { _of_user: lease, of_reserve });
         }
         self.usage.count_refusal();
-        self.warnings.write(now, |omitted_before| {
+        lease.warnings().write(now, |omitted_before| {
             tracing::warn!(
                 principal = ?principal.map_or_else(|| "(unknown)".to_owned(), Principal::to_string),
                 omitted_before,
@@ -107,5 +99,16 @@ mod tests {
             Vec::from_iter(std::iter::from_fn(|| budget.grant(None, replicas, true, Instant::default()))).len()
         };
         assert_eq!([1, 3].map(granted), [300, 100]);
+    }
+
+    #[test]
+    fn each_flood_after_a_restart_leaves_half_of_the_reserve() {
+        let usage = Arc::new(Usage::within(3200 * PRODUCER_BYTES));
+        let (budget, _loaded) = (ProducerBudget::new(&usage), usage.charge(2400 * PRODUCER_BYTES));
+        let flood = |name| {
+            let user = Principal::new("User", name);
+            Vec::from_iter(std::iter::from_fn(|| budget.grant(Some(&user), 1, true, Instant::default())))
+        };
+        assert_eq!(["first", "second", "newcomer"].map(flood).map(|grants| grants.len()), [400, 200, 100]);
     }
 }

@@ -320,7 +320,7 @@ impl<To> Shard<To> {
         let (requester, idle_since) = (client.cloned().map(Arc::new), ago(now, IDLE_MIN));
         // A principal must not be able to hold all memory by keeping its ids fresh. Ids without an owner may belong to
         // anyone.
-        let heaviest = self.table.donor(&requester, bytes_of_id(id), excess);
+        let heaviest = self.table.owners.donor(&requester, bytes_of_id(id), excess);
         let heaviest =
             heaviest.map(|owner| (owner.clone(), if owner.is_some() { Timestamp(i64::MAX) } else { idle_since }));
         let payers = heaviest.into_iter().chain([(requester, idle_since)]);

@@ -29,7 +29,7 @@ pub struct Table {
     /// Ids without a transaction, by owner and the time of their last change.
     idle: BTreeSet<(Owner, Timestamp, TransactionalId)>,
     /// The memory of each owner's ids.
-    owners: Tally<Owner>,
+    pub(crate) owners: Tally<Owner>,
     /// The memory of the partitions of all transactions.
     partition_bytes: usize,
 }
@@ -97,11 +97,6 @@ impl Table {
     pub(crate) fn idle_of(&self, owner: Owner, time: Timestamp) -> impl Iterator<Item = &TransactionalId> {
         let from = self.idle.range((owner.clone(), Timestamp(i64::MIN), TransactionalId::new(""))..);
         from.take_while(move |(other, updated, _)| *other == owner && *updated <= time).map(|(.., id)| id)
-    }
-
-    /// Returns the owner whose ids must free `missing` bytes, so that `requester` can have `wanted` more.
-    pub(crate) fn donor(&self, requester: &Owner, wanted: usize, missing: usize) -> Option<&Owner> {
-        self.owners.donor(requester, wanted, missing)
     }
 
     /// Returns the owner of an id.

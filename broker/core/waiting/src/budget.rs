@@ -7,62 +7,69 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_vocabulary::Principal;
 use parking_lot::Mutex;
 
-use crate::{Need, Usage};
+use crate::{LogLimit, Need, Usage};
+
+/// A few refused users without leases are remembered, so that they keep their limits on warnings.
+const PRUNE_AT_MIN: usize = 64;
 
 /// The memory that users have leased for one kind of state.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Budget {
-    /// The account of all unknown users.
-    unknown: Arc<Account>,
+    /// Stands for all unknown users.
+    unknown: Arc<User>,
     /// No other lock is taken while it is locked.
-    users: Mutex<BTreeMap<Principal, Arc<Account>>>,
+    users: Mutex<Users>,
 }
 
-#[derive(Debug)]
-struct Account {
-    user: Option<Principal>,
+#[derive(Debug, Default)]
+struct Users {
+    by_name: BTreeMap<Principal, Arc<User>>,
+    /// The number of users at which those without leases are forgotten. It doubles, so that the scan is amortized.
+    prune_at: usize,
+}
+
+#[derive(Debug, Default)]
+struct User {
+    name: Option<Principal>,
     bytes: AtomicU64,
-    /// The sum over all accounts.
-    leased: Arc<Usage>,
-    part: Arc<Usage>,
+    totals: Arc<[Arc<Usage>]>,
+    warnings: LogLimit<1>,
 }
 
 /// Memory that is charged to a user until this is dropped. Resizing it takes no lock.
 #[derive(Debug)]
 pub struct Lease {
-    account: Arc<Account>,
+    user: Arc<User>,
     bytes: usize,
 }
 
 impl Budget {
-    /// Creates a budget whose leases also count in `part`.
-    pub fn new(part: &Arc<Usage>) -> Budget {
-        let unknown = Account { user: None, bytes: AtomicU64::new(0), leased: Arc::default(), part: Arc::clone(part) };
-        Budget { unknown: Arc::new(unknown), users: Mutex::default() }
+    /// Creates a budget whose leases also count in each of `totals`.
+    pub fn counting_in(totals: &[Arc<Usage>]) -> Budget {
+        Budget { unknown: Arc::new(User { totals: totals.into(), ..User::default() }), users: Mutex::default() }
     }
 
     /// Returns an empty lease. `None` stands for all unknown users.
-    pub fn lease(&self, user: Option<&Principal>) -> Lease {
-        let Some(user) = user else { return Lease { account: Arc::clone(&self.unknown), bytes: 0 } };
+    pub fn lease(&self, name: Option<&Principal>) -> Lease {
+        let Some(name) = name else { return Lease { user: Arc::clone(&self.unknown), bytes: 0 } };
         let mut users = self.users.lock();
-        if !users.contains_key(user) {
-            users.retain(|_, account| 1 < Arc::strong_count(account));
-            let (leased, part) = (Arc::clone(&self.unknown.leased), Arc::clone(&self.unknown.part));
-            let account = Account { user: Some(user.clone()), bytes: AtomicU64::new(0), leased, part };
-            users.insert(user.clone(), Arc::new(account));
+        if let Some(user) = users.by_name.get(name) {
+            return Lease { user: Arc::clone(user), bytes: 0 };
         }
-        Lease { account: Arc::clone(&users[user]), bytes: 0 }
-    }
-
-    /// Returns the sum of all leases.
-    pub fn leased_bytes(&self) -> u64 {
-        self.unknown.leased.bytes()
+        if users.prune_at <= users.by_name.len() {
+            users.by_name.retain(|_, user| 1 < Arc::strong_count(user));
+            users.prune_at = PRUNE_AT_MIN.max(2 * users.by_name.len());
+        }
+        let totals = Arc::clone(&self.unknown.totals);
+        let user = Arc::new(User { name: Some(name.clone()), bytes: 0.into(), totals, warnings: LogLimit::default() });
+        users.by_name.insert(name.clone(), Arc::clone(&user));
+        Lease { user, bytes: 0 }
     }
 
     /// Returns the memory of the user who has leased the most.
     pub fn heaviest_bytes(&self) -> u64 {
         let users = self.users.lock();
-        users.values().chain([&self.unknown]).map(|account| account.bytes.load(Ordering::Relaxed)).fold(0, u64::max)
+        users.by_name.values().chain([&self.unknown]).map(|user| user.bytes.load(Ordering::Relaxed)).fold(0, u64::max)
     }
 }
 
@@ -88,9 +95,8 @@ impl Lease {
         let change = (bytes as u64).wrapping_sub(self.bytes as u64);
         if change != 0 {
             self.bytes = bytes;
-            self.account.bytes.fetch_add(change, Ordering::Relaxed);
-            self.account.leased.add(change);
-            self.account.part.add(change);
+            self.user.bytes.fetch_add(change, Ordering::Relaxed);
+            self.user.totals.iter().for_each(|total| total.add(change));
         }
     }
 
@@ -101,12 +107,17 @@ impl Lease {
 
     /// Returns the user, if it is known.
     pub fn user(&self) -> Option<&Principal> {
-        self.account.user.as_ref()
+        self.user.name.as_ref()
     }
 
     /// Returns the sum of all leases of the same user.
     pub fn user_bytes(&self) -> u64 {
-        self.account.bytes.load(Ordering::Relaxed)
+        self.user.bytes.load(Ordering::Relaxed)
+    }
+
+    /// Returns the user's own limit on warnings, so that the refusals of a flood do not hide those of its victims.
+    pub fn warnings(&self) -> &LogLimit<1> {
+        &self.user.warnings
     }
 }
 

@@ -9,7 +9,9 @@ use std::collections::btree_map::Entry;
 /// Why a user needs memory. When it is short, the needs are refused in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
-    /// Something new, such as a group or a producer.
+    /// Something new, from the last quarter of a budget whose other three are open to everybody.
+    Reserve,
+    /// Something new, such as a group.
     Creation,
     /// An addition to something that exists, such as a group's new member.
     Growth,
@@ -28,10 +30,11 @@ impl Need {
         free.saturating_mul(self.multiple()).saturating_sub(used) / (self.multiple() + 1)
     }
 
-    /// A sole user gets 75, 86 and 96 percent.
+    /// A sole user gets 50, 67, 86 and 96 percent of the free memory.
     fn multiple(self) -> u64 {
         match self {
-            Need::Creation => 3,
+            Need::Reserve => 1,
+            Need::Creation => 2,
             Need::Growth => 6,
             Need::Upkeep => 24,
         }
@@ -85,9 +88,11 @@ impl<User: Ord> Tally<User> {
         }
     }
 
-    /// Returns how much a user may create, if all users together may have `capacity`.
-    pub fn room(&self, user: &User, capacity: usize) -> usize {
-        Need::Creation.room(self.of(user) as u64, capacity.saturating_sub(self.total) as u64) as usize
+    /// Returns whether a user may have `wanted` more of `capacity`, whose last quarter is a [reserve](Need::Reserve).
+    pub fn has_room(&self, user: &User, wanted: usize, capacity: usize) -> bool {
+        let total = self.total + wanted;
+        total <= capacity / 4 * 3
+            || Need::Reserve.allows((self.of(user) + wanted) as u64, capacity.saturating_sub(total) as u64)
     }
 
     /// Returns the user who has the most.
@@ -97,7 +102,8 @@ impl<User: Ord> Tally<User> {
 
     /// Returns the user who must give up the `missing` amount, so that `user` can have `wanted` more.
     ///
-    /// The donor keeps at least as much as `user` then has. Otherwise the two would evict each other in turn.
+    /// Without the `missing` amount, the donor must have at least as much as `user` then has, or the two would evict each
+    /// other in turn. A caller that evicts whole entries may take more than is missing.
     pub fn donor(&self, user: &User, wanted: usize, missing: usize) -> Option<&User> {
         self.heaviest().filter(|heaviest| self.of(user) + wanted + missing <= self.of(heaviest))
     }

@@ -2,80 +2,80 @@
 
 use std::sync::Arc;
 
-use ottla_vocabulary::Principal;
+use ottla_vocabulary::{Instant, Principal};
 use ottla_waiting::{Budget, Entropy, Lease, Need, Tally, Usage};
 
-const CAPACITY: usize = 100_000;
-/// User 0 is heavy. Each of the others stays below a two-hundredth of the capacity.
-const USERS: usize = 5;
-const LIGHT_MAX: usize = CAPACITY / 200;
+const CAPACITY: usize = 1_000_000;
+/// All other users are heavy.
+const LIGHT: usize = 0;
 
-/// The same entries in a budget that refuses, and in one that evicts.
-struct Budgets {
-    refusing: Budget,
-    leases: [Vec<Lease>; USERS],
-    evicting: Tally<usize>,
-    entries: [Vec<usize>; USERS],
+fn lease(budget: &Budget, user: usize) -> Lease {
+    budget.lease(Some(&Principal::new("User", &user.to_string())))
 }
 
-impl Budgets {
-    fn lease(&mut self, user: usize, bytes: usize, need: Need) -> bool {
-        let mut lease = self.refusing.lease(Some(&Principal::new("User", &user.to_string())));
-        let is_granted =
-            lease.try_grow(bytes, need, |_| (CAPACITY as u64).saturating_sub(self.refusing.leased_bytes()));
-        if is_granted {
-            self.leases[user].push(lease);
+/// Each flood leaves a fixed fraction of the free memory, and the light user claims all that this guarantees.
+#[test]
+fn heavy_users_are_refused_before_they_exclude_a_light_one() {
+    for seed in 0..120 {
+        let (entropy, total) = (Entropy::new(seed), Arc::new(Usage::default()));
+        let below = |bound: usize| entropy.draw() as usize % bound;
+        let (need, heavy_users, divisor) =
+            [(Need::Reserve, 4, 16), (Need::Creation, 3, 27), (Need::Growth, 2, 49), (Need::Upkeep, 1, 25)][below(4)];
+        let budget = Budget::counting_in(&[Arc::clone(&total)]);
+        let free_bytes = |_: &Lease| (CAPACITY as u64).saturating_sub(total.bytes());
+        let mut inherited = budget.lease(None);
+        inherited.resize(below(CAPACITY / 10 * 9));
+        let guaranteed = (CAPACITY - inherited.bytes()) / divisor * 2 / 3;
+        let mut leases = Vec::from_iter((0..=heavy_users).map(|user| lease(&budget, user)));
+        for _ in 0..50 {
+            let flood = &mut leases[1 + below(heavy_users)];
+            flood.resize(below(flood.bytes() + 1));
+            for step in (0..20).rev() {
+                while flood.try_grow(flood.bytes() + (1 << step), need, free_bytes) {}
+            }
+            assert!(leases[LIGHT].try_grow(guaranteed, Need::Creation, free_bytes), "seed {seed}");
+            leases[LIGHT].resize(below(2) * below(guaranteed));
         }
-        is_granted
-    }
-
-    fn insert(&mut self, user: usize, bytes: usize) -> bool {
-        while let missing @ 1.. = (self.evicting.total() + bytes).saturating_sub(CAPACITY) {
-            let Some(&donor) = self.evicting.donor(&user, bytes, missing) else { return false };
-            assert_eq!(donor, 0, "a light user is evicted");
-            self.remove(donor);
-        }
-        self.evicting.add(user, bytes);
-        self.entries[user].push(bytes);
-        true
-    }
-
-    fn remove(&mut self, user: usize) {
-        self.evicting.replace(user, self.entries[user].pop().unwrap_or(0), 0);
+        drop((leases, inherited));
+        assert_eq!(total.bytes(), 0);
     }
 }
 
 #[test]
-fn a_heavy_user_never_excludes_a_light_one() {
+fn heavy_users_yield_to_a_light_one_and_never_evict_it() {
     for seed in 0..100 {
-        let (entropy, part) = (Entropy::new(seed), Arc::new(Usage::default()));
+        let entropy = Entropy::new(seed);
         let below = |bound: usize| entropy.draw() as usize % bound;
-        let mut budgets = Budgets {
-            refusing: Budget::new(&part),
-            leases: Default::default(),
-            evicting: Tally::default(),
-            entries: Default::default(),
-        };
-        let mut refusals = [0, 0];
-        for _ in 0..1000 {
-            let user = below(2) * below(USERS);
-            let need = [Need::Creation, Need::Growth, Need::Upkeep][below(3)];
-            if below(10) == 0 {
-                budgets.leases[user].pop();
-                budgets.remove(user);
-            } else if user == 0 {
-                let bytes = 1 + below(CAPACITY >> below(12));
-                refusals[0] += usize::from(!budgets.lease(user, bytes, need));
-                refusals[1] += usize::from(!budgets.insert(user, bytes));
-            } else if let room @ 1.. = LIGHT_MAX - budgets.evicting.of(&user) {
-                let bytes = 1 + below(room);
-                assert!(budgets.lease(user, bytes, need), "seed {seed}: a light user is refused");
-                assert!(budgets.insert(user, bytes), "seed {seed}: nobody yields to a light user");
+        let heavy_users = 1 + below(4);
+        let guaranteed = CAPACITY / (2 * heavy_users + 1);
+        let (mut tally, mut entries) = (Tally::default(), vec![Vec::new(); 1 + heavy_users]);
+        // Inherited state fills the budget.
+        entries[1] = vec![CAPACITY / 100; 100];
+        tally.add(1, CAPACITY);
+        'requests: for _ in 0..1000 {
+            let (user, bytes) = (below(1 + heavy_users), 1 + below(guaranteed >> below(8)));
+            while user == LIGHT && guaranteed < tally.of(&LIGHT) + bytes {
+                tally.replace(LIGHT, entries[LIGHT].pop().unwrap(), 0);
             }
-            assert!(part.bytes() <= CAPACITY as u64, "seed {seed}");
+            while let missing @ 1.. = (tally.total() + bytes).saturating_sub(CAPACITY) {
+                let Some(&donor) = tally.donor(&user, bytes, missing) else {
+                    assert_ne!(user, LIGHT, "seed {seed}: nobody yields");
+                    continue 'requests;
+                };
+                assert!(donor != LIGHT && donor != user, "seed {seed}: {donor} yields to {user}");
+                tally.replace(donor, entries[donor].pop().unwrap(), 0);
+            }
+            tally.add(user, bytes);
+            entries[user].push(bytes);
         }
-        assert!(!refusals.contains(&0), "seed {seed}: the flood is too weak");
-        drop(budgets);
-        assert_eq!(part.bytes(), 0);
     }
+}
+
+#[test]
+fn each_user_has_its_own_limit_on_warnings() {
+    let (budget, mut warned) = (Budget::default(), Vec::new());
+    for user in [1, 1, LIGHT, 1, LIGHT] {
+        lease(&budget, user).warnings().write(Instant::default(), |_| warned.push(user));
+    }
+    assert_eq!(warned, [1, LIGHT]);
 }

@@ -64,48 +64,41 @@ fn measure(state: &State, settings: &str, add: fn(&mut World, i32)) -> [i64; 2] 
     [grown.unwrap().1 - before, allocated].map(|bytes| bytes / MEASURED.len() as i64)
 }
 
-/// Declares a test for each function that adds an entry.
+/// Declares a test for each function that adds an entry. The range is the charge in percent of the allocated memory.
 macro_rules! sizes {
-    ($($add:ident: $state:ident $(with $settings:literal)?,)*) => {
-        mod is_charged_within_a_quarter {$(
+    ($module:ident, $state:ident, $percent:expr, [$($add:ident $(with $settings:literal)?),*]) => {
+        mod $module {$(
             #[test]
             fn $add() {
                 let [charged, allocated] = super::measure(&super::State::$state, concat!($($settings)?), super::$add);
-                assert!((charged - allocated).abs() < allocated / 4, "{charged} bytes are charged for {allocated}");
+                assert!($percent.contains(&(100 * charged / allocated)), "{charged} bytes are charged for {allocated}");
             }
         )*}
     };
 }
 
-sizes! {
-    producer: Running,
-    small_fetch_session: Running,
-    wide_fetch_session: Running,
-    transactional_id: Running,
-    small_transaction: Running,
-    wide_transaction: Running,
-    group_with_one_offset: Loaded,
-    group_with_many_offsets: Loaded,
-    pending_offset: Running,
-    group_with_pending_offset: Running,
-    classic_group: Loaded,
-    large_classic_group: Loaded,
-    consumer_group: Loaded,
-    consumer_member: Loaded,
-    streams_group: Running,
-    streams_member: Running,
-    share_state: Running,
-    share_session: Running,
-    waiting_share_session: Running,
-    queue: Running,
-    telemetry_instance: Running,
-    quota_meter: Running,
-    audit_count: Running,
-    audit_event: Running with "ottla.audit.enable=true\noffsets.topic.replication.factor=3",
-    setting: Running,
-    quota: Running,
-    credential: Running,
-}
+sizes! { running, Running, 100..=125, [
+    small_fetch_session, wide_fetch_session, wide_transaction, group_with_one_offset, pending_offset,
+    group_with_pending_offset, classic_group, consumer_group, consumer_member, streams_group, queue, telemetry_instance,
+    quota_meter, audit_count, credential
+]}
+
+sizes! { loaded, Loaded, 100..=135, [
+    group_with_one_offset, group_with_many_offsets, classic_group, large_classic_group, consumer_group, consumer_member
+]}
+
+// The charge also covers a later state: a load, a rebalance, or a waiting fetch. Each key of a quota pays for the entity.
+sizes! { with_margin, Running, 100..200, [group_with_many_offsets, large_classic_group, share_session, three_quotas] }
+
+// These estimates are known to be low. Higher ones would refuse work that fits today.
+sizes! { low, Running, 75..=125, [
+    producer, transactional_id, small_transaction, streams_member, share_state, waiting_share_session,
+    audit_event with "ottla.audit.enable=true\noffsets.topic.replication.factor=3"
+]}
+
+// This node has both roles, so it keeps the metadata twice. With higher estimates, a cluster whose settings fit today could
+// add none after an upgrade.
+sizes! { metadata, Running, 50..=125, [setting, three_settings, quota] }
 
 /// A replica is also charged for its replication and its metrics, which this node lacks. An ACL counts as a partition.
 #[test]
@@ -336,21 +329,36 @@ fn acl(world: &mut World, number: i32) {
     world.ask(&CreateAclsRequest { creations: vec![creation].into() }, 3);
 }
 
-fn setting(world: &mut World, number: i32) {
-    let config = AlterableConfig {
-        name: "consumer.session.timeout.ms".into(),
-        config_operation: 0,
-        value: Some("50000".into()),
-    };
-    let resource =
-        AlterConfigsResource { resource_type: 32, resource_name: name(number).into(), configs: vec![config].into() };
+fn set(world: &mut World, number: i32, settings: &[(&str, &str)]) {
+    let configs = settings
+        .iter()
+        .map(|&(name, value)| AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) })
+        .collect();
+    let resource = AlterConfigsResource { resource_type: 32, resource_name: name(number).into(), configs };
     world.ask(&IncrementalAlterConfigsRequest { resources: vec![resource].into(), validate_only: false }, 1);
 }
 
-fn quota(world: &mut World, number: i32) {
-    let mut entry = quotas::alteration(&["user producer_byte_rate=5"]).entries.iter().next().unwrap();
+fn setting(world: &mut World, number: i32) {
+    set(world, number, &[("consumer.session.timeout.ms", "50000")]);
+}
+
+fn three_settings(world: &mut World, number: i32) {
+    setting(world, number);
+    set(world, number, &[("share.session.timeout.ms", "50000"), ("streams.session.timeout.ms", "50000")]);
+}
+
+fn set_quotas(world: &mut World, number: i32, line: &'static str) {
+    let mut entry = quotas::alteration(&[line]).entries.iter().next().unwrap();
     entry.entity = vec![EntityData { entity_type: "user".into(), entity_name: Some(name(number).into()) }].into();
     world.ask(&AlterClientQuotasRequest { entries: vec![entry].into(), validate_only: false }, 1);
+}
+
+fn quota(world: &mut World, number: i32) {
+    set_quotas(world, number, "user producer_byte_rate=5");
+}
+
+fn three_quotas(world: &mut World, number: i32) {
+    set_quotas(world, number, "user producer_byte_rate=5 consumer_byte_rate=5 request_percentage=5");
 }
 
 fn credential(world: &mut World, number: i32) {

@@ -8,12 +8,10 @@ use super::{Account, Image, Resource, ResourceType, Token, access_rules, quotas}
 
 /// An entry of a map with its allocations, apart from its text.
 const ENTRY_BYTES: usize = 160;
-/// An entry that has several keys.
+/// An entry that holds a further map, or several keys.
 const NESTED_BYTES: usize = 640;
-/// An entry that has a further map. A node with both roles keeps it twice.
-const MAP_BYTES: usize = 1280;
 /// A quota has an entity, a map of values, and a place in the index.
-const QUOTA_BYTES: usize = 2200;
+const QUOTA_BYTES: usize = 2 * NESTED_BYTES;
 /// Text is also in snapshots while they are written or loaded.
 const TEXT_COPIES: usize = 2;
 
@@ -49,13 +47,13 @@ pub(crate) fn growth(image: &Image, record: &MetadataRecord<'_>) -> isize {
 fn config_change(image: &Image, record: &ConfigRecord<'_>) -> [usize; 2] {
     let resource = Resource::new(ResourceType(record.resource_type), record.resource_name.as_ref());
     let has_others = image.configs.get(&resource).is_some_and(|all| all.keys().any(|key| *key != record.name));
-    let bytes = |value| setting_bytes(&resource, &record.name, value) + if has_others { 0 } else { MAP_BYTES };
+    let bytes = |value| setting_bytes(&resource, &record.name, value) + if has_others { 0 } else { NESTED_BYTES };
     [image.configs.value(&resource, &record.name), record.value.as_deref()].map(|value| value.map_or(0, bytes))
 }
 
 fn all_settings_bytes(image: &Image, resource: &Resource) -> usize {
     let Some(settings) = image.configs.get(resource) else { return 0 };
-    MAP_BYTES + settings.iter().map(|(key, value)| setting_bytes(resource, key, value)).sum::<usize>()
+    NESTED_BYTES + settings.iter().map(|(key, value)| setting_bytes(resource, key, value)).sum::<usize>()
 }
 
 fn setting_bytes(resource: &Resource, key: &str, value: &str) -> usize {

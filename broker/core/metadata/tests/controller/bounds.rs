@@ -107,7 +107,7 @@ fn set_password(controller: &mut Controller, user: &str) -> Result<(), Refusal> 
 #[test]
 fn quotas_and_credentials_stop_at_a_fifth_of_the_limit_and_can_still_be_changed() {
     set_password(&mut filled(110, set_password), &long_name(0)).unwrap();
-    let full = &mut filled(54, |controller, user| set_quota(controller, user, Some(1.0)));
+    let full = &mut filled(55, |controller, user| set_quota(controller, user, Some(1.0)));
     for (user, rate) in [(0, Some(2.0)), (1, None), (99, Some(1.0))] {
         set_quota(full, &long_name(user), rate).unwrap();
     }
@@ -144,7 +144,7 @@ fn tokens_and_the_settings_of_groups_and_topics_leave_room_for_administrators() 
             .decide(|context, _, dice| decide_create_token(context, &mut || next(dice), new, Timestamp(0)))
             .map(drop)
     });
-    let of_topics = filled(90, |controller, digits| {
+    let of_topics = filled(91, |controller, digits| {
         let topic = format!("t{}", digits.trim_start_matches('0'));
         controller.perform(&format!("create-topic {topic} partitions=1"));
         let changes = vec![ConfigChange::set("leader.replication.throttled.replicas", format!("{digits}:1"))];

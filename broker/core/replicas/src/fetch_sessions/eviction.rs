@@ -41,6 +41,10 @@ impl Candidates {
         self.by_use.insert((now, id));
     }
 
+    pub(super) fn partitions(&self) -> usize {
+        self.sessions.values().map(|session| session.rank.1).sum()
+    }
+
     /// Sets a session's number of partitions, and returns the previous one.
     pub(super) fn resize(&mut self, id: i32, places: usize) -> Option<usize> {
         let Candidate { rank: (is_follower, before), created, used } = *self.sessions.get(&id)?;
@@ -94,7 +98,7 @@ pub(super) struct Consumers {
 }
 
 impl Consumers {
-    /// Changes a session's number of partitions, which is 0 before it begins and after it ends.
+    /// Changes a session's number of places, which is 0 before it begins and after it ends.
     pub(super) fn resize(&mut self, user: &Principal, id: i32, before: usize, after: usize) {
         self.places.replace(user.clone(), before, after);
         self.slots.replace(user.clone(), before.min(1), after.min(1));

@@ -10,11 +10,11 @@ use ottla_vocabulary::Offset;
 use ottla_waiting::{Charge, Usage};
 use parking_lot::Mutex;
 
-use super::{BorrowedSession, FetchSessions, PLACE_BYTES};
+use super::{BorrowedSession, FetchSessions, PLACE_BYTES, places_for};
 use crate::fetch_session::Session;
 use crate::partition::{PartitionRequest, Scope};
 
-/// A smaller session is quickly built, and takes more memory than its partitions are charged.
+/// A smaller session is quickly built.
 const PLACES_MIN: usize = 8;
 
 /// The state of a connection's last fetch without a session.
@@ -62,7 +62,7 @@ impl LastFetches {
 
     /// Leaves a session with its connection, if there is room.
     pub(super) fn keep(&self, last: &Arc<LastFetch>, mut session: Session) {
-        let bytes = session.weight() as u64 * PLACE_BYTES;
+        let bytes = places_for(session.weight()) as u64 * PLACE_BYTES;
         if !self.usage.can_spare(bytes) {
             return;
         }

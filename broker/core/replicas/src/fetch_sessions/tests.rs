@@ -75,7 +75,7 @@ fn a_session_serves_one_request_at_a_time_and_is_always_returned() {
 #[test]
 fn a_session_that_exceeds_the_total_limit_ends() {
     let sessions = sessions(10);
-    sessions.shards[0].with(|table| table.places_max = 5);
+    sessions.shards[0].with(|table| table.places_max = 5 + 2 * SESSION_PLACES);
     assert_eq!((open(&sessions, at(0), 2), open(&sessions, at(0), 2)), (7, 8));
     assert_eq!(resume(&sessions, 7, 1, vec![asked(2)]), Ok(vec![0, 1, 2]));
     assert_eq!(resume(&sessions, 8, 1, vec![asked(0), asked(1)]).unwrap().len(), 2, "it holds these already");
@@ -87,12 +87,12 @@ fn a_session_that_exceeds_the_total_limit_ends() {
 #[test]
 fn idle_sessions_are_evicted_for_new_ones() {
     let sessions = sessions(10);
-    sessions.shards[0].with(|table| table.places_max = 5);
+    sessions.shards[0].with(|table| table.places_max = 5 + 2 * SESSION_PLACES);
     assert_eq!((open(&sessions, at(0), 3), open(&sessions, at(0), 2)), (7, 8));
     assert_eq!(open(&sessions, at(60), 4), 0, "they may still be used");
     assert_eq!(open(&sessions, at(121), 4), 9);
     assert_eq!(sessions.metrics(), (1, 4, 2));
-    assert_eq!(open(&sessions, at(300), 6), 0, "more than all may hold");
+    assert_eq!(open(&sessions, at(300), 6 + SESSION_PLACES as i32), 0, "more than all may hold");
     assert_eq!(sessions.metrics().0, 1);
 }
 
@@ -161,15 +161,15 @@ fn the_shards_together_hold_exactly_the_configured_number_of_sessions() {
 #[test]
 fn a_user_who_has_filled_the_cache_yields_half_of_it_to_another() {
     // The slots run out first, or the budget.
-    for (partitions, capacity) in [(1, 1000), (100, 20)] {
+    for (partitions, places_max, capacity) in [(1, 10_000, 1000), (1, 2400, 400), (95, 2000, 20)] {
         let usage = Arc::default();
-        let sessions = Arc::new(FetchSessions::new(1000, &usage, 2000 * PLACE_BYTES, 7));
+        let sessions = Arc::new(FetchSessions::new(1000, &usage, places_max * PLACE_BYTES, 7));
         let fill = |name| {
             let owner = Owner { principal: Principal::new("User", name), ..owner() };
             (0..2000).filter(|_| sessions.create(at(0), &owner, BY_ID, partitions) != 0).count()
         };
         assert_eq!(["heavy", "other", "heavy"].map(fill), [capacity, capacity / 2, 0]);
-        assert_eq!(usage.bytes(), capacity as u64 * (SESSION_BYTES + partitions as u64 * PLACE_BYTES));
+        assert_eq!(usage.bytes(), (capacity * places_for(partitions)) as u64 * PLACE_BYTES);
     }
 }
 

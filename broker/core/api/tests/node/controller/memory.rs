@@ -72,7 +72,7 @@ fn every_way_to_create_partitions_stops_at_two_fifths_of_the_limit() {
     let bytes = world.ask(&DescribeLogDirsRequest { topics: None, include_load: true, ..Default::default() }, 4);
     let response = read::<DescribeLogDirsResponse<'_>>(&bytes, 4);
     let part = response.memory_parts.iter().find(|part| part.name == "partitions").unwrap();
-    assert_eq!((response.memory_limit, part.reserved_bytes, part.refusals), (32 << 20, 21_512, 3));
+    assert_eq!((response.memory_limit, part.reserved_bytes, part.refusals), (32 << 20, 20_872, 3));
     assert_eq!(part.budget_bytes.cast_unsigned(), Part::Partitions.share_of(32 << 20));
 }
 
