@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicName};
+use ottla_waiting::Need;
 
 use crate::consumer::request::JOIN;
 use crate::events::LAST_REBALANCE_BYTES;
@@ -14,13 +15,13 @@ use crate::shard::Shard;
 use crate::share::request::Request as ShareRequest;
 
 /// Any group: its entries in the shard, in the budget and in a listing, and the first node of its offsets.
-const GROUP_BYTES: usize = 1000;
+const GROUP_BYTES: usize = 700;
 /// A group that has had members.
-const TYPED_BYTES: usize = 1600 + LAST_REBALANCE_BYTES;
+const TYPED_BYTES: usize = 1200 + LAST_REBALANCE_BYTES;
 /// The first nodes of the maps of a group that has members.
-const ACTIVE_BYTES: usize = 3000;
+const ACTIVE_BYTES: usize = 2200;
 /// A classic member with its timer, or a pending member id.
-const MEMBER_BYTES: usize = 700;
+const MEMBER_BYTES: usize = 600;
 const OFFSET_BYTES: usize = 200;
 /// An offset of an open transaction, and the first nodes of a group's maps of those.
 const PENDING_OFFSET_BYTES: usize = 900;
@@ -30,17 +31,6 @@ const PENDING_GROUP_BYTES: usize = 700;
 const LAG_GROUP_BYTES: usize = 2000;
 const LAG_TOPIC_BYTES: usize = 1200;
 const LAG_OFFSET_BYTES: usize = 600;
-
-/// Why memory is needed. When it is short, the needs are refused in this order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Need {
-    /// A new group.
-    Creation,
-    /// A new member, or an offset for a new partition from a non-member.
-    Growth,
-    /// The commits and rebalances of existing members, and the return of an idle group.
-    Upkeep,
-}
 
 impl<To> Shard<To> {
     /// Sets whether the estimates include the measuring of lag. Returns whether that has changed.

@@ -5,7 +5,6 @@
 
 mod eviction;
 mod kept;
-mod shares;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -14,11 +13,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use ottla_vocabulary::{Instant, Map, NodeId, Offset, Principal, TopicId};
 use ottla_waiting::{Charge, Lock, Usage, ranks};
 use ottla_wire::ErrorCode;
+use parking_lot::Mutex;
 
-use self::eviction::Candidates;
+use self::eviction::{Candidates, Consumers};
 pub use self::kept::LastFetch;
 use self::kept::LastFetches;
-use self::shares::{Shares, Shortage};
 use crate::fetch_session::Session;
 pub use crate::fetch_session::{Limits, PartitionAnswer, Progress};
 use crate::partition::{PartitionRequest, Place, TopicKey};
@@ -30,7 +29,9 @@ const SHARDS_MAX: usize = 64;
 
 /// The memory of a partition in a session between two fetches.
 const PLACE_BYTES: u64 = 400;
-/// The partitions of all sessions, whatever the budget.
+/// A session itself takes as much memory as this many partitions.
+const SESSION_PLACES: usize = 5;
+/// The places of all sessions, whatever the budget.
 const PLACES_MAX: usize = 500_000;
 /// Followers' sessions may exceed the budget by this factor. Without a session, each of their fetches would take more.
 const FOLLOWERS_FACTOR: usize = 3;
@@ -200,9 +201,10 @@ struct Table {
     slots: Map<i32, Slot>,
     slots_max: usize,
     places_max: usize,
-    /// The partitions of all shards.
+    /// The [`places_for`] the sessions of all shards.
     places: Arc<AtomicUsize>,
-    shares: Arc<Shares>,
+    /// No other lock is taken while it is locked.
+    consumers: Arc<Mutex<Consumers>>,
     usage: Arc<Usage>,
     next_id: i32,
     id_step: i32,
@@ -228,13 +230,13 @@ impl FetchSessions {
     /// without a session.
     pub fn new(slots_max: usize, usage: &Arc<Usage>, bytes_max: u64, first_id: i32) -> FetchSessions {
         let (count, places) = (1 << (slots_max / SHARD_SLOTS_MIN).clamp(1, SHARDS_MAX).ilog2(), Arc::default());
-        let shares = Arc::default();
+        let consumers = Arc::default();
         let table = |index: usize| Table {
             slots: Map::default(),
             slots_max: (slots_max + index) / count,
             places_max: PLACES_MAX.min((bytes_max / PLACE_BYTES) as usize),
             places: Arc::clone(&places),
-            shares: Arc::clone(&shares),
+            consumers: Arc::clone(&consumers),
             usage: Arc::clone(usage),
             next_id: (first_id.max(1) as usize / count * count + index) as i32,
             id_step: count as i32,
@@ -261,8 +263,10 @@ impl FetchSessions {
 
     /// Returns the numbers of sessions, of their partitions, and of evictions.
     pub fn metrics(&self) -> (usize, usize, u64) {
-        self.shards.iter().fold((0, 0, 0), |(sessions, _, evicted), shard| {
-            shard.with(|table| (sessions + table.slots.len(), table.places(), evicted + table.evicted))
+        self.shards.iter().fold((0, 0, 0), |(sessions, partitions, evicted), shard| {
+            shard.with(|table| {
+                (sessions + table.slots.len(), partitions + table.candidates.partitions(), evicted + table.evicted)
+            })
         })
     }
 
@@ -321,7 +325,11 @@ impl FetchSessions {
         loop {
             let (_evicted, id, yielding) = shard.with(|table| {
                 let (evicted, id) = table.create(now, owner, kind, places);
-                (evicted, id, if id == 0 && 0 < places { table.choose_yielding(owner, places) } else { None })
+                (
+                    evicted,
+                    id,
+                    if id == 0 && 0 < places { table.choose_yielding(owner, places_for(places)) } else { None },
+                )
             });
             let Some(yielding) = yielding else { return id };
             shard = self.shard(yielding);
@@ -331,6 +339,11 @@ impl FetchSessions {
             }));
         }
     }
+}
+
+/// Returns the memory of a session in units of [`PLACE_BYTES`]. A session without partitions is not kept.
+fn places_for(partitions: usize) -> usize {
+    if partitions == 0 { 0 } else { SESSION_PLACES + partitions }
 }
 
 /// The outcome of resizing a session.
@@ -352,11 +365,21 @@ impl Table {
     /// Chooses a session of another user, in any shard, for one that has found no room here.
     fn choose_yielding(&self, owner: &Owner, places: usize) -> Option<i32> {
         let missing = (self.places() + places).saturating_sub(self.places_max);
-        if missing == 0 {
-            return self.shares.choose(&owner.principal, Shortage::Slot);
+        if 0 < missing {
+            self.usage.count_refusal();
         }
-        self.usage.count_refusal();
-        self.shares.choose(&owner.principal, Shortage::Places { wanted: places, missing })
+        self.consumers.lock().choose(&owner.principal, places, missing)
+    }
+
+    /// Counts a change in the number of a session's partitions.
+    fn count(&mut self, id: i32, before: usize, after: usize) {
+        let Some(slot) = self.slots.get_mut(&id) else { return };
+        let [before, after] = [before, after].map(places_for);
+        slot.charge.resize(after as u64 * PLACE_BYTES);
+        self.places.fetch_add(after.wrapping_sub(before), Ordering::Relaxed);
+        if !slot.kind.is_follower {
+            self.consumers.lock().resize(&slot.owner.principal, id, before, after);
+        }
     }
 
     fn slot(&mut self, owner: &Owner, id: i32) -> Option<&mut Slot> {
@@ -380,12 +403,8 @@ impl Table {
 
     fn resize(&mut self, id: i32, places: usize) -> Resized {
         let Some(before) = self.candidates.resize(id, places) else { return Resized::Empty };
-        if before != places
-            && let Some(slot) = self.slots.get_mut(&id)
-        {
-            slot.charge.resize(places as u64 * PLACE_BYTES);
-            self.shares.set(slot, id, places);
-            self.places.fetch_add(places.wrapping_sub(before), Ordering::Relaxed);
+        if before != places {
+            self.count(id, before, places);
         }
         if before < places && self.places_max_for(self.slots[&id].kind) < self.places() {
             self.end(id);
@@ -400,13 +419,13 @@ impl Table {
     }
 
     /// Creates a slot. Returns the evicted sessions and the new id, which is 0 if there is no room.
-    fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, places: usize) -> (Vec<Session>, i32) {
-        let mut evicted = Vec::new();
+    fn create(&mut self, now: Instant, owner: &Owner, kind: SessionKind, partitions: usize) -> (Vec<Session>, i32) {
+        let (mut evicted, places) = (Vec::new(), places_for(partitions));
         if places == 0 || self.slots_max == 0 || self.places_max_for(kind) < places {
             return (evicted, 0);
         }
         while self.slots_max <= self.slots.len() || self.places_max < self.places() + places {
-            let Some(id) = self.candidates.choose(now, (kind.is_follower, places)) else { break };
+            let Some(id) = self.candidates.choose(now, (kind.is_follower, partitions)) else { break };
             evicted.extend(self.end(id));
             self.evicted += 1;
         }
@@ -414,12 +433,10 @@ impl Table {
             return (evicted, 0);
         }
         let id = self.draw_id();
-        self.places.fetch_add(places, Ordering::Relaxed);
-        self.candidates.add(id, (kind.is_follower, places), now);
-        let charge = self.usage.charge(places as u64 * PLACE_BYTES);
-        let slot = Slot { owner: owner.clone(), kind, epoch: 1, session: None, charge };
-        self.shares.set(&slot, id, places);
-        self.slots.insert(id, slot);
+        self.candidates.add(id, (kind.is_follower, partitions), now);
+        self.slots
+            .insert(id, Slot { owner: owner.clone(), kind, epoch: 1, session: None, charge: self.usage.charge(0) });
+        self.count(id, 0, partitions);
         (evicted, id)
     }
 
@@ -436,10 +453,9 @@ impl Table {
     }
 
     fn end(&mut self, id: i32) -> Option<Session> {
-        let slot = self.slots.remove(&id)?;
-        self.places.fetch_sub(self.candidates.remove(id), Ordering::Relaxed);
-        self.shares.set(&slot, id, 0);
-        slot.session
+        let places = self.candidates.remove(id);
+        self.count(id, places, 0);
+        self.slots.remove(&id)?.session
     }
 }
 
