@@ -46,6 +46,10 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// size.
 const CONSUMER_BATCH_BYTES_MAX: usize = 32 << 20;
 
+/// Any other batch may exceed `max.message.bytes` with this many bytes for each record, so that a consumer can commit all its
+/// partitions. Its request has reserved more memory than that.
+const RECORD_BYTES_MAX: usize = 256;
+
 const OWNER_HEADER: &[u8] = ottla_transactions::Record::OWNER_HEADER;
 
 type Answer = Result<Reply, ErrorCode>;
@@ -396,7 +400,7 @@ impl HostedShard {
         {
             journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
         } else {
-            journal.append(encoded)
+            journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX.min(records.len() * RECORD_BYTES_MAX))
         }
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ottla_vocabulary::Now;
 use ottla_waiting::MaybeReady;
-use ottla_wire::{AddPartitionsToTxnRequest, ApiKey, Budget, FetchRequest};
+use ottla_wire::{AddPartitionsToTxnRequest, ApiKey, FetchRequest};
 
 use super::hand_over::hand_over;
 use super::{policy, preflight, throttle, wide};
@@ -137,9 +137,7 @@ fn dispatch_to_node<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<
         ApiKey::OffsetForLeaderEpoch => offset_for_leader_epoch::handle(apis, context, &read(context, reader)?),
         ApiKey::DescribeProducers => describe_producers::handle(apis, context, &read(context, reader)?),
         ApiKey::AlterReplicaLogDirs => alter_replica_log_dirs::handle(apis, context, &read(context, reader)?, budget),
-        ApiKey::DescribeLogDirs => {
-            describe_log_dirs::handle(apis, context, &read(context, reader)?, &mut Budget::unlimited())
-        }
+        ApiKey::DescribeLogDirs => describe_log_dirs::handle(apis, context, &read(context, reader)?),
         ApiKey::InitProducerId => transaction::init_producer_id::handle(apis, context, &read(context, reader)?),
         ApiKey::AddOffsetsToTxn => transaction::add_offsets::handle(apis, context, &read(context, reader)?),
         ApiKey::EndTxn => transaction::end::handle(apis, context, &read(context, reader)?),

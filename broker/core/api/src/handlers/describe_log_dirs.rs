@@ -17,16 +17,11 @@ use ottla_wire::describe_log_dirs_response::{
     DescribeLogDirsLoad, DescribeLogDirsMemoryPart, DescribeLogDirsPartition, DescribeLogDirsResult,
     DescribeLogDirsTopic,
 };
-use ottla_wire::{Array, Budget, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
+use ottla_wire::{Array, DescribeLogDirsRequest, DescribeLogDirsResponse, ErrorCode};
 
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
 
-pub(crate) fn handle<'a>(
-    apis: &Arc<Apis>,
-    context: &Context<'a>,
-    request: &DescribeLogDirsRequest<'a>,
-    budget: &mut Budget,
-) -> Answered {
+pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &DescribeLogDirsRequest<'a>) -> Answered {
     if request.trash_action != 0 {
         return trash::handle(apis, context, request);
     }
@@ -42,7 +37,6 @@ pub(crate) fn handle<'a>(
     // A null list means all partitions.
     let mut asked = request.topics.as_ref().map(|_| BTreeSet::new());
     for topic in request.topics.iter().flatten() {
-        budget.charge::<[(TopicName, PartitionIndex); 2]>(topic.partitions.len())?;
         if let (Some(asked), Ok(name)) = (&mut asked, TopicName::new(&topic.topic)) {
             asked.extend(topic.partitions.iter().map(|index| (name.clone(), PartitionIndex(index))));
         }

@@ -62,6 +62,15 @@ fn committed(world: &mut World, group: &str, partition: Option<i32>) -> Vec<i64>
 }
 
 #[test]
+fn a_commit_for_more_partitions_than_fit_into_max_message_bytes_is_written() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), 40, "message.max.bytes=1000");
+    let topics = (0..40).map(|partition| request("g", partition).topics.iter().next().unwrap()).collect();
+    commit_as(&mut world, &OffsetCommitRequest { topics, ..request("g", 0) }, 9);
+    assert_eq!(committed(&mut world, "g", None), [5; 40]);
+}
+
+#[test]
 fn a_group_whose_tombstones_exceed_one_batch_can_be_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = world(folder.path(), 8, "message.max.bytes=100000");
