@@ -19,9 +19,8 @@ use ottla_waiting::{Charge, Lock, LogLimit, Rank, Tally, Usage};
 const LOGGER: &str = "ottla_audit";
 /// The most memory of the queue, and of the counts. Under a limit, each has an eighth of the meters' budget.
 const BYTES_MAX: usize = 8 << 20;
-const COUNT_BYTES: usize = 32;
-/// The memory of a queued event besides its text.
-const EVENT_BYTES: usize = 64;
+/// The memory of one count, and that of a queued event besides its text.
+const ENTRY_BYTES: usize = 48;
 /// Every produce may look up its count, so the threads must not all share one lock.
 const SHARDS: usize = 16;
 /// The time after which repeated events are recorded again.
@@ -161,7 +160,7 @@ impl Trail {
                 *count = count.saturating_add(1);
                 return *count;
             }
-            counts.begin((user, event), self.bytes_max / COUNT_BYTES / SHARDS);
+            counts.begin((user, event), self.bytes_max / ENTRY_BYTES / SHARDS);
             1
         })
     }
@@ -233,7 +232,7 @@ impl Trail {
     pub fn remove(&self, count: usize) {
         self.queue.with(|queue| {
             for (user, event) in queue.events.drain(..count) {
-                queue.bytes.replace(user, event.len() + EVENT_BYTES, 0);
+                queue.bytes.replace(user, event.len() + ENTRY_BYTES, 0);
             }
             queue.events.shrink_to(2 * queue.events.len());
             queue.memory.resize(queue.bytes.total() as u64);
@@ -242,7 +241,7 @@ impl Trail {
 
     /// Queues all lines or none. An empty queue takes any, so that a large event cannot block its sender.
     fn push(&self, user: u64, lines: &str, bytes_max: usize) -> bool {
-        let bytes = lines.lines().map(|line| line.len() + EVENT_BYTES).sum();
+        let bytes = lines.lines().map(|line| line.len() + ENTRY_BYTES).sum();
         self.queue.with(|queue| {
             let fits = queue.events.is_empty() || queue.bytes.has_room(&user, bytes, bytes_max);
             if fits {
@@ -277,6 +276,6 @@ impl Counts {
             self.by_hash.remove(&forgotten);
         }
         self.by_hash.insert((user, event), 1);
-        self.memory.resize((self.entries.total() * COUNT_BYTES) as u64);
+        self.memory.resize((self.entries.total() * ENTRY_BYTES) as u64);
     }
 }

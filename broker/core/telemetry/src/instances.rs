@@ -23,7 +23,7 @@ const LIFETIME_MIN: Duration = Duration::from_secs(60);
 const SERIES_BYTES_MAX: usize = 16 << 20;
 
 /// About the memory of an instance without its series.
-const INSTANCE_BYTES: usize = 384;
+const INSTANCE_BYTES: usize = 512;
 
 /// The client instances of one broker.
 #[derive(Debug, Default)]

@@ -79,16 +79,19 @@ macro_rules! sizes {
 
 sizes! { running, Running, 100..=125, [
     small_fetch_session, wide_fetch_session, wide_transaction, group_with_one_offset, pending_offset,
-    group_with_pending_offset, classic_group, consumer_group, consumer_member, streams_group, queue, telemetry_instance,
-    quota_meter, audit_count, credential
+    group_with_pending_offset, classic_group, consumer_group, consumer_member, streams_group, queue, quota_meter,
+    credential
 ]}
 
 sizes! { loaded, Loaded, 100..=135, [
     group_with_one_offset, group_with_many_offsets, classic_group, large_classic_group, consumer_group, consumer_member
 ]}
 
-// The charge also covers a later state: a load, a rebalance, or a waiting fetch. Each key of a quota pays for the entity.
-sizes! { with_margin, Running, 100..200, [group_with_many_offsets, large_classic_group, share_session, three_quotas] }
+// The charge also covers a later state: a load, a rebalance, a waiting fetch, or half-empty nodes of a map. Each key of
+// a quota pays for the entity.
+sizes! { with_margin, Running, 100..200, [
+    group_with_many_offsets, large_classic_group, share_session, telemetry_instance, audit_count, three_quotas
+]}
 
 // These estimates are known to be low. Higher ones would refuse work that fits today.
 sizes! { low, Running, 75..=125, [
