@@ -32,10 +32,10 @@ use self::ledger::{Claim, Ledger};
 use self::refusals::{administers_share_group, ends_member};
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::{Coordinator, Hosted, Limits};
-use crate::journal::{Encoded, Journal, NewRecord, To};
 use crate::load::{Entry, Kind, Replayed};
 use crate::metrics::CoordinatorMetrics;
 use crate::pool::Pool;
+use crate::writer::{Encoded, NewRecord, To, Writer};
 
 /// The topic in which the state of groups is kept.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -150,8 +150,8 @@ impl GroupCoordinators {
             let (index, disk) = (coordinator.partition.index(), coordinator.partition.disk());
             // Not inline: copying many offsets would delay the connections of this thread.
             let copied = self.disks.run_cancellable(disk, Work::Serve, move || {
-                coordinator.step(|HostedShard { shard, .. }, journal| {
-                    observe(shard, journal);
+                coordinator.step(|HostedShard { shard, .. }, writer| {
+                    observe(shard, writer);
                     shard.progress()
                 })
             });
@@ -239,8 +239,7 @@ impl Coordinator<HostedShard> {
             self.confirm_leadership().await?;
         }
         let is_share_administration = administers_share_group(&request);
-        let reply =
-            Arc::clone(&self).submit(|hosted, journal, to| hosted.handle(journal, request, client, to)).await??;
+        let reply = Arc::clone(&self).submit(|hosted, writer, to| hosted.handle(writer, request, client, to)).await??;
         if !is_share_administration && ends_member(&reply) {
             self.confirm_leadership().await?;
         }
@@ -287,61 +286,61 @@ impl Hosted for HostedShard {
         Ok(Kind::Known)
     }
 
-    fn start(&mut self, journal: &Journal<'_, Self>) {
-        observe(&mut self.shard, journal);
-        self.save_trashed_offsets(journal);
-        self.shard.on_loaded(journal.now);
-        self.shard.discount_downtime(journal.now, &journal.coordinator.context.downtimes, self.last_stored_at);
-        self.observe_lag(journal);
-        self.count(journal);
+    fn start(&mut self, writer: &Writer<'_, Self>) {
+        observe(&mut self.shard, writer);
+        self.save_trashed_offsets(writer);
+        self.shard.on_loaded(writer.now);
+        self.shard.discount_downtime(writer.now, &writer.coordinator.context.downtimes, self.last_stored_at);
+        self.observe_lag(writer);
+        self.count(writer);
     }
 
     fn due(&self) -> Option<Instant> {
         self.shard.next_due().into_iter().chain(self.ledger.due).min()
     }
 
-    fn tick(&mut self, journal: &Journal<'_, Self>) {
+    fn tick(&mut self, writer: &Writer<'_, Self>) {
         // A coordinator starts just before the image that elects it is published.
-        let (coordinator, view) = (journal.coordinator, &journal.coordinator.context.view);
+        let (coordinator, view) = (writer.coordinator, &writer.coordinator.context.view);
         let image = view.image();
         let described =
             image.topics.by_text(OFFSETS_TOPIC).and_then(|topic| topic.partition(coordinator.partition.index()));
         let is_elected = described.is_some_and(|described| coordinator.partition.led_since() <= described.leader_epoch);
         self.shard.set_image_current(is_elected && view.is_registered(&image));
-        observe(&mut self.shard, journal);
-        self.shard.set_wall_trusted(journal.coordinator.context.wall_clock.is_trusted(journal.now));
-        let now = journal.now.instant;
+        observe(&mut self.shard, writer);
+        self.shard.set_wall_trusted(writer.coordinator.context.wall_clock.is_trusted(writer.now));
+        let now = writer.now.instant;
         let is_count_due = self.shard.is_count_due(now) || self.ledger.due.is_some_and(|due| due <= now);
-        let actions = self.shard.on_time(journal.now);
-        self.execute(journal, actions, None);
-        self.observe_lag(journal);
+        let actions = self.shard.on_time(writer.now);
+        self.execute(writer, actions, None);
+        self.observe_lag(writer);
         if is_count_due {
-            self.count(journal);
+            self.count(writer);
         }
     }
 
-    fn forget_topics(&mut self, journal: &Journal<'_, Self>, topics: &[TopicName]) {
-        observe(&mut self.shard, journal);
-        self.save_trashed_offsets(journal);
+    fn forget_topics(&mut self, writer: &Writer<'_, Self>, topics: &[TopicName]) {
+        observe(&mut self.shard, writer);
+        self.save_trashed_offsets(writer);
         let actions = self.shard.on_topics_deleted(topics);
-        self.execute(journal, actions, None);
+        self.execute(writer, actions, None);
     }
 }
 
 /// Gives the shard the current metadata and configuration.
-fn observe(shard: &mut GroupShard, journal: &Journal<'_, HostedShard>) {
-    let shared = &journal.coordinator.context;
+fn observe(shard: &mut GroupShard, writer: &Writer<'_, HostedShard>) {
+    let shared = &writer.coordinator.context;
     shard.observe(&shared.view.image(), &shared.view.config().consumer_groups);
     shard.set_share_config(&shared.view.config().share_groups);
     shard.set_streams_config(&shared.view.config().streams_groups);
-    shard.set_record_bytes_max(journal.batch_bytes_max());
+    shard.set_record_bytes_max(writer.batch_bytes_max());
 }
 
 impl HostedShard {
     /// Handles a request, unless there is no memory for it.
-    fn handle(&mut self, journal: &Journal<'_, Self>, request: Request, client: Option<Principal>, to: To<Answer>) {
-        observe(&mut self.shard, journal);
-        self.observe_lag(journal);
+    fn handle(&mut self, writer: &Writer<'_, Self>, request: Request, client: Option<Principal>, to: To<Answer>) {
+        observe(&mut self.shard, writer);
+        self.observe_lag(writer);
         let need = self.ledger.is_limited().then(|| self.shard.need_of(&request)).flatten();
         let claim = need.map(|(group, need)| Claim {
             group: group.clone(),
@@ -349,27 +348,27 @@ impl HostedShard {
             need,
             bytes: self.shard.growth_by_request(&request),
         });
-        match self.reserve(journal, claim.as_ref().filter(|claim| 0 < claim.bytes), &[], false) {
+        match self.reserve(writer, claim.as_ref().filter(|claim| 0 < claim.bytes), &[], false) {
             Ok(()) => {
-                let actions = self.shard.on_request(journal.now, request, to);
-                self.execute(journal, actions, claim.as_ref());
+                let actions = self.shard.on_request(writer.now, request, to);
+                self.execute(writer, actions, claim.as_ref());
             }
-            Err(code) => journal.reply(to, Err(code)),
+            Err(code) => writer.reply(to, Err(code)),
         }
         self.ledger.settle(&self.shard, claim.as_ref());
     }
 
     /// Carries out the shard's actions and their follow-up actions, in order.
-    fn execute(&mut self, journal: &Journal<'_, Self>, actions: Vec<Action<To<Answer>>>, claim: Option<&Claim>) {
+    fn execute(&mut self, writer: &Writer<'_, Self>, actions: Vec<Action<To<Answer>>>, claim: Option<&Claim>) {
         let mut actions = VecDeque::from(actions);
         while let Some(action) = actions.pop_front() {
             match action {
-                Action::Reply { to, reply } => journal.reply(to, Ok(reply)),
+                Action::Reply { to, reply } => writer.reply(to, Ok(reply)),
                 Action::Append { records, then } => {
-                    let reserved = self.reserve(journal, claim, &records, false);
-                    let more = match reserved.and_then(|()| self.append(journal, &records)) {
-                        Ok(offset) => self.shard.on_appended(journal.now, offset, &records, then),
-                        Err(code) => self.shard.on_append_failed(journal.now, code, then),
+                    let reserved = self.reserve(writer, claim, &records, false);
+                    let more = match reserved.and_then(|()| self.append(writer, &records)) {
+                        Ok(offset) => self.shard.on_appended(writer.now, offset, &records, then),
+                        Err(code) => self.shard.on_append_failed(writer.now, code, then),
                     };
                     // The follow-up actions of an append come before the actions queued after it.
                     for action in more.into_iter().rev() {
@@ -382,25 +381,25 @@ impl HostedShard {
 
     fn reserve(
         &mut self,
-        journal: &Journal<'_, Self>,
+        writer: &Writer<'_, Self>,
         claim: Option<&Claim>,
         records: &[Record],
         is_transactional: bool,
     ) -> Result<(), ErrorCode> {
         let Some(claim) = claim else { return Ok(()) };
         let bytes = self.shard.growth_by_records(&claim.group, records, is_transactional);
-        self.ledger.reserve(&self.shard, claim, bytes, journal.now.instant)
+        self.ledger.reserve(&self.shard, claim, bytes, writer.now.instant)
     }
 
-    fn append(&self, journal: &Journal<'_, Self>, records: &[Record]) -> Result<Offset, ErrorCode> {
+    fn append(&self, writer: &Writer<'_, Self>, records: &[Record]) -> Result<Offset, ErrorCode> {
         let encoded = self.encode(records);
         if records
             .iter()
             .any(|record| matches!(record, Record::Consumer { .. } | Record::Share { .. } | Record::Streams { .. }))
         {
-            journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
+            writer.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
         } else {
-            journal.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX.min(records.len() * RECORD_BYTES_MAX))
+            writer.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX.min(records.len() * RECORD_BYTES_MAX))
         }
     }
 
@@ -416,15 +415,15 @@ impl HostedShard {
     }
 
     /// Counts the groups again if the measuring of lag has been turned on or off.
-    fn observe_lag(&mut self, journal: &Journal<'_, Self>) {
-        if self.shard.set_lag_measured(0 < Arc::weak_count(&journal.coordinator.context.lag_trackers)) {
-            self.count(journal);
+    fn observe_lag(&mut self, writer: &Writer<'_, Self>) {
+        if self.shard.set_lag_measured(0 < Arc::weak_count(&writer.coordinator.context.lag_trackers)) {
+            self.count(writer);
             self.ledger.share.inherit();
         }
     }
 
-    fn count(&mut self, journal: &Journal<'_, Self>) {
-        self.ledger.count(&self.shard, &journal.coordinator.partition, journal.now.instant);
+    fn count(&mut self, writer: &Writer<'_, Self>) {
+        self.ledger.count(&self.shard, &writer.coordinator.partition, writer.now.instant);
     }
 }
 

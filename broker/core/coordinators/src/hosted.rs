@@ -15,9 +15,9 @@ use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset, TopicName};
 use ottla_waiting::{Disk, Disks, Due, Lock, MaybeReady, Watched, Woken, Work, before, ranks};
 use ottla_wire::ErrorCode;
 
-use crate::journal::{Answered, Journal, To, coordinator_code};
 use crate::load::{Entry, LoadError, Replayed, load};
 use crate::metrics::CoordinatorTimers;
+use crate::writer::{Answered, To, Writer, coordinator_code};
 
 /// The delay before a failed load is retried. Clients look for another coordinator meanwhile.
 const LOAD_RETRY: Duration = Duration::from_secs(10);
@@ -41,16 +41,16 @@ pub(crate) trait Hosted: Debug + Send + Sized + 'static {
     fn measure(&mut self) -> usize;
 
     /// Starts the shard after the last entry.
-    fn start(&mut self, journal: &Journal<'_, Self>);
+    fn start(&mut self, writer: &Writer<'_, Self>);
 
     /// Returns when [`Hosted::tick`] must be called next.
     fn due(&self) -> Option<Instant>;
 
     /// Does the work that is due.
-    fn tick(&mut self, journal: &Journal<'_, Self>);
+    fn tick(&mut self, writer: &Writer<'_, Self>);
 
     /// Removes the state that belongs to deleted topics.
-    fn forget_topics(&mut self, _journal: &Journal<'_, Self>, _topics: &[TopicName]) {}
+    fn forget_topics(&mut self, _writer: &Writer<'_, Self>, _topics: &[TopicName]) {}
 }
 
 /// The limits of a coordinator.
@@ -238,11 +238,11 @@ impl<S: Hosted> Coordinator<S> {
                 return Woken::default();
             }
             // Deadlines count from now: loading may have taken long.
-            let (shard, journal) = (slot.shard.insert(shard), Journal::new(self));
-            shard.start(&journal);
+            let (shard, writer) = (slot.shard.insert(shard), Writer::new(self));
+            shard.start(&writer);
             let deleted: Vec<TopicName> = std::mem::take(&mut slot.deleted).into_iter().collect();
             if !deleted.is_empty() {
-                shard.forget_topics(&journal, &deleted);
+                shard.forget_topics(&writer, &deleted);
             }
             self.due.set(shard.due())
         });
@@ -251,11 +251,11 @@ impl<S: Hosted> Coordinator<S> {
     /// Lets the shard handle a request, and returns its reply once that is committed.
     pub(crate) async fn submit<T: Send + 'static>(
         self: Arc<Self>,
-        handle: impl FnOnce(&mut S, &Journal<'_, S>, To<T>) + Send + 'static,
+        handle: impl FnOnce(&mut S, &Writer<'_, S>, To<T>) + Send + 'static,
     ) -> Result<T, ErrorCode> {
         self.wait_until_loaded().await?;
         let (to, answer) = oneshot::channel();
-        self.step_soon(move |shard, journal| handle(shard, journal, to)).get().await;
+        self.step_soon(move |shard, writer| handle(shard, writer, to)).get().await;
         // A shard that is dropped drops the requests that it has not answered.
         let Answered { reply, until } = answer.await.map_err(|oneshot::Canceled| ErrorCode::NotCoordinator)?;
         let last_offset = Offset(until.0 - 1);
@@ -275,9 +275,9 @@ impl<S: Hosted> Coordinator<S> {
         if self.partition.leads_alone(self.led_since) {
             return Ok(());
         }
-        let end = Arc::clone(self).submit(|_, journal, to| journal.reply(to, journal.end())).await?;
-        let confirmed = Arc::clone(self).submit(move |_, journal, to| {
-            journal.reply(to, if end < journal.end() { Ok(()) } else { journal.append_barrier() });
+        let end = Arc::clone(self).submit(|_, writer, to| writer.reply(to, writer.end())).await?;
+        let confirmed = Arc::clone(self).submit(move |_, writer, to| {
+            writer.reply(to, if end < writer.end() { Ok(()) } else { writer.append_barrier() });
         });
         confirmed.await?
     }
@@ -306,7 +306,7 @@ impl<S: Hosted> Coordinator<S> {
                 slot.shard.is_some()
             });
             if is_known {
-                this.step(|shard, journal| shard.forget_topics(journal, &topics));
+                this.step(|shard, writer| shard.forget_topics(writer, &topics));
             }
         });
     }
@@ -326,17 +326,17 @@ impl<S: Hosted> Coordinator<S> {
     /// Runs [`Coordinator::step`] on a thread that may block on the disk.
     pub(crate) fn step_soon<T: Send + 'static>(
         self: &Arc<Self>,
-        act: impl FnOnce(&mut S, &Journal<'_, S>) -> T + Send + 'static,
+        act: impl FnOnce(&mut S, &Writer<'_, S>) -> T + Send + 'static,
     ) -> MaybeReady<Option<T>> {
         let this = Arc::clone(self);
         let queued = self.instant();
         let place = Arc::clone(&self.timers.queued);
         self.disks.soon(self.partition.disk(), move || {
-            this.step(|shard, journal| {
+            this.step(|shard, writer| {
                 drop(place);
                 let began = this.instant();
                 this.timers.queueing.record(queued, began);
-                let done = act(shard, journal);
+                let done = act(shard, writer);
                 this.timers.processing.record(began, this.instant());
                 done
             })
@@ -344,9 +344,9 @@ impl<S: Hosted> Coordinator<S> {
     }
 
     /// Runs a function on the shard. Returns `None` if it is not loaded. May block on the disk.
-    pub(crate) fn step<T>(self: &Arc<Self>, act: impl FnOnce(&mut S, &Journal<'_, S>) -> T) -> Option<T> {
+    pub(crate) fn step<T>(self: &Arc<Self>, act: impl FnOnce(&mut S, &Writer<'_, S>) -> T) -> Option<T> {
         let (done, _woken) = self.slot.with(|slot| {
-            let done = slot.shard.as_mut().map(|shard| act(shard, &Journal::new(self)));
+            let done = slot.shard.as_mut().map(|shard| act(shard, &Writer::new(self)));
             // Under the lock, so that an earlier step cannot overwrite the deadline of a later one.
             (done, self.due.set(slot.shard.as_ref().and_then(S::due)))
         });

@@ -4,14 +4,13 @@
 //! `replicas`, and sends the requests between coordinators and the leaders of other partitions.
 //!
 //! Reading order: [`Coordinators`] follows the leaderships. `host` keeps a table of coordinators, `hosted` runs one of
-//! them, `load` replays its partition and `journal` appends to it. These work for any kind of shard, and
+//! them, `load` replays its partition and `writer` appends to it. These work for any kind of shard, and
 //! [`GroupCoordinators`], [`Transactions`] and [`ShareStates`] adapt theirs to them. [`ProducerIds`] hands out producer ids.
 //! [`ShareGroups`] connects the coordinator of a share group with those of its state. A [`Pool`] sizes the budget of their state.
 
 mod groups;
 mod host;
 mod hosted;
-mod journal;
 mod leadership;
 mod load;
 mod metrics;
@@ -20,6 +19,7 @@ mod producer_ids;
 mod share_groups;
 mod share_states;
 mod transactions;
+mod writer;
 
 pub use groups::{GroupCoordinators, OFFSETS_TOPIC};
 pub use leadership::Coordinators;

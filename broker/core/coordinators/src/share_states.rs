@@ -199,9 +199,8 @@ impl ShareStates {
         let coordinator = self.shared.coordinators.at(index).ok_or(ErrorCode::NotCoordinator)?;
         let is_write = matches!(request, Request::Write(_) | Request::Rewind(_));
         let began = self.shared.disks.runtime().now().instant;
-        let reply = coordinator
-            .submit(move |shard, journal, to| journal.reply(to, shard.handle(journal, &key, &request)))
-            .await?;
+        let reply =
+            coordinator.submit(move |shard, writer, to| writer.reply(to, shard.handle(writer, &key, &request))).await?;
         if is_write {
             self.shared.gauges.writes.record(began, self.shared.disks.runtime().now().instant);
         }

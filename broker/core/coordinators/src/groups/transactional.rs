@@ -27,26 +27,26 @@ impl GroupCoordinators {
         client: Principal,
     ) -> Result<Reply, ErrorCode> {
         let coordinator = self.host.at(index).ok_or(ErrorCode::NotCoordinator)?;
-        let committed = Arc::clone(&coordinator).submit(move |hosted, journal, to| {
-            hosted.observe_lag(journal);
+        let committed = Arc::clone(&coordinator).submit(move |hosted, writer, to| {
+            hosted.observe_lag(writer);
             let claim = hosted.ledger.is_limited().then(|| Claim {
                 group: commit.who.group.clone(),
                 client: Some(client),
                 need: hosted.shard.need_of_commit(&commit),
                 bytes: 0,
             });
-            let decision = hosted.shard.decide_commit(journal.now, commit);
+            let decision = hosted.shard.decide_commit(writer.now, commit);
             if !decision.records.is_empty() {
-                let reserved = hosted.reserve(journal, claim.as_ref(), &decision.records, true);
+                let reserved = hosted.reserve(writer, claim.as_ref(), &decision.records, true);
                 let append =
-                    |()| journal.append_in_transaction(hosted.encode(&decision.records), producer, verification);
+                    |()| writer.append_in_transaction(hosted.encode(&decision.records), producer, verification);
                 if let Err(code) = reserved.and_then(append) {
                     hosted.ledger.settle(&hosted.shard, claim.as_ref());
-                    return journal.reply(to, Err(code));
+                    return writer.reply(to, Err(code));
                 }
             }
             decision.records.into_iter().for_each(|record| hosted.shard.replay_pending(producer.id, record));
-            journal.reply(to, Ok(Reply::OffsetCommit(decision.reply)));
+            writer.reply(to, Ok(Reply::OffsetCommit(decision.reply)));
         });
         let reply = committed.await??;
         if ends_member(&reply) {
@@ -58,12 +58,12 @@ impl GroupCoordinators {
     /// Writes a marker to a partition of `__consumer_offsets`. The errors are those of any other partition.
     pub(crate) async fn write_marker(&self, index: PartitionIndex, marker: Marker) -> Result<(), ErrorCode> {
         let coordinator = self.host.at(index).ok_or(ErrorCode::NotLeaderOrFollower)?;
-        let written = coordinator.submit(move |hosted, journal, to| {
-            let appended = journal.append_marker(marker);
+        let written = coordinator.submit(move |hosted, writer, to| {
+            let appended = writer.append_marker(marker);
             if appended.is_ok() {
                 hosted.shard.replay_marker(marker.producer.id, marker.outcome == Outcome::Commit);
             }
-            journal.reply(to, appended);
+            writer.reply(to, appended);
         });
         written.await.unwrap_or(Err(ErrorCode::NotLeaderOrFollower))
     }

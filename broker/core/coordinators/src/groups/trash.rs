@@ -6,12 +6,12 @@ use ottla_vocabulary::TopicId;
 use ottla_wire::describe_log_dirs_response::TrashedOffset;
 
 use super::HostedShard;
-use crate::journal::Journal;
+use crate::writer::Writer;
 
 impl HostedShard {
     /// Saves the offsets of all topics in the trash. A new coordinator may find some that its predecessor has left.
-    pub(super) fn save_trashed_offsets(&self, journal: &Journal<'_, Self>) {
-        let coordinator = journal.coordinator;
+    pub(super) fn save_trashed_offsets(&self, writer: &Writer<'_, Self>) {
+        let coordinator = writer.coordinator;
         let partition = &coordinator.partition;
         let Some(trash) = partition.trash().filter(|trash| !trash.is_empty()) else { return };
         // Groups can commit until the deletion is published, which announces it to this coordinator.

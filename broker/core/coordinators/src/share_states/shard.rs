@@ -15,8 +15,8 @@ use ottla_wire::ErrorCode;
 use super::{Gauges, SHARE_STATE_TOPIC};
 use crate::Pool;
 use crate::hosted::Hosted;
-use crate::journal::{Journal, NewRecord};
 use crate::load::{Entry, Kind, Replayed};
+use crate::writer::{NewRecord, Writer};
 
 /// The most memory for the share partitions of a cluster, divided among the partitions of `__share_group_state`. It holds
 /// about a million.
@@ -53,29 +53,29 @@ pub(super) struct HostedShard {
 }
 
 impl HostedShard {
-    pub(super) fn handle(&mut self, journal: &Journal<'_, Self>, key: &ShareKey, request: &Request) -> Reply {
-        let image = journal.coordinator.context.view.image();
+    pub(super) fn handle(&mut self, writer: &Writer<'_, Self>, key: &ShareKey, request: &Request) -> Reply {
+        let image = writer.coordinator.context.view.image();
         let log_epoch = image.topics.partition(key.topic_id, key.partition).map(|partition| partition.leader_epoch);
-        let Context { pool, config, .. } = &*journal.coordinator.context;
+        let Context { pool, config, .. } = &*writer.coordinator.context;
         if let Request::Initialize { .. } = request
-            && let Some(bytes) = pool.share_bytes(&journal.coordinator.partition)
+            && let Some(bytes) = pool.share_bytes(&writer.coordinator.partition)
         {
             self.shard.set_bytes_max((bytes as usize).min(BYTES_MAX / config.partitions as usize));
         }
-        let decision = self.shard.decide(journal.now.wall, key, log_epoch, request);
+        let decision = self.shard.decide(writer.now.wall, key, log_epoch, request);
         if decision.reply.as_ref().is_err_and(|refusal| refusal.code == ErrorCode::PolicyViolation) {
-            pool.on_refused(None, journal.now.instant);
+            pool.on_refused(None, writer.now.instant);
         }
-        self.append(journal, &decision.records)?;
+        self.append(writer, &decision.records)?;
         decision.reply
     }
 
     /// Appends and replays records. A refused snapshot would block its share partition for good, so their size is
     /// bounded by the leader's limit on records in flight instead of by `max.message.bytes`.
-    fn append(&mut self, journal: &Journal<'_, Self>, records: &[Record]) -> Result<(), ErrorCode> {
+    fn append(&mut self, writer: &Writer<'_, Self>, records: &[Record]) -> Result<(), ErrorCode> {
         let encode = |record: &Record| record.to_bytes().map(|(key, value)| NewRecord { key, value, header: None });
         for batch in records.chunks(BATCH_RECORDS_MAX) {
-            let first = journal.append_of_any_size(batch.iter().map(encode))?;
+            let first = writer.append_of_any_size(batch.iter().map(encode))?;
             for (offset, record) in (first.0..).zip(batch) {
                 let Ok(()) = self.shard.replay(Offset(offset), record);
             }
@@ -91,21 +91,21 @@ impl HostedShard {
     }
 
     /// Deletes the share partitions of deleted topics, including those that an earlier coordinator has missed.
-    fn clean_up(&mut self, journal: &Journal<'_, Self>) {
-        let (coordinator, image) = (journal.coordinator, journal.coordinator.context.view.image());
+    fn clean_up(&mut self, writer: &Writer<'_, Self>) {
+        let (coordinator, image) = (writer.coordinator, writer.coordinator.context.view.image());
         // Only an image that shows this leadership is sure to have every topic that earlier coordinators knew.
         let own = image.topics.by_text(SHARE_STATE_TOPIC).and_then(|own| own.partition(coordinator.partition.index()));
         if own.is_some_and(|own| coordinator.led_since <= own.leader_epoch) {
             let tombstones = self.shard.decide_cleanup(|topic| image.topics.get(topic).is_some());
-            let _repeated_in_the_next_round = self.append(journal, &tombstones);
+            let _repeated_in_the_next_round = self.append(writer, &tombstones);
         }
     }
 
     /// Deletes the records that were obsolete one round ago. The delay gives the snapshots that replace them time to
     /// reach the disks; otherwise a power failure could take both.
-    fn prune(&mut self, journal: &Journal<'_, Self>) {
-        let (coordinator, context) = (journal.coordinator, &journal.coordinator.context);
-        let next = (self.shard.first_needed().unwrap_or(journal.end()), journal.end());
+    fn prune(&mut self, writer: &Writer<'_, Self>) {
+        let (coordinator, context) = (writer.coordinator, &writer.coordinator.context);
+        let next = (self.shard.first_needed().unwrap_or(writer.end()), writer.end());
         let (start, end) = std::mem::replace(&mut self.prunable, next);
         if start <= self.pruned || !coordinator.partition.is_committed(Offset(end.0 - 1), coordinator.led_since) {
             return;
@@ -158,30 +158,30 @@ impl Hosted for HostedShard {
         Ok(Kind::Known)
     }
 
-    fn start(&mut self, journal: &Journal<'_, Self>) {
+    fn start(&mut self, writer: &Writer<'_, Self>) {
         self.count(self.shard.count());
-        self.tick(journal);
+        self.tick(writer);
     }
 
     fn due(&self) -> Option<Instant> {
         Some(self.snapshots_due.min(self.prune_due))
     }
 
-    fn tick(&mut self, journal: &Journal<'_, Self>) {
-        let (now, config) = (journal.now, &journal.coordinator.context.config);
+    fn tick(&mut self, writer: &Writer<'_, Self>) {
+        let (now, config) = (writer.now, &writer.coordinator.context.config);
         if self.snapshots_due <= now.instant {
-            self.clean_up(journal);
-            let snapshots = self.shard.decide_cold_snapshots(now.wall, self.cold_before, journal.end());
-            let _repeated_in_the_next_round = self.append(journal, &snapshots);
-            (self.snapshots_due, self.cold_before) = (now.instant + config.cold_snapshot_interval, journal.end());
+            self.clean_up(writer);
+            let snapshots = self.shard.decide_cold_snapshots(now.wall, self.cold_before, writer.end());
+            let _repeated_in_the_next_round = self.append(writer, &snapshots);
+            (self.snapshots_due, self.cold_before) = (now.instant + config.cold_snapshot_interval, writer.end());
         }
         if self.prune_due <= now.instant {
-            self.prune(journal);
+            self.prune(writer);
             self.prune_due = now.instant + config.prune_interval;
         }
     }
 
-    fn forget_topics(&mut self, journal: &Journal<'_, Self>, _topics: &[TopicName]) {
-        self.clean_up(journal);
+    fn forget_topics(&mut self, writer: &Writer<'_, Self>, _topics: &[TopicName]) {
+        self.clean_up(writer);
     }
 }

@@ -64,8 +64,8 @@ impl Transactions {
             }
             if left.is_empty() {
                 let id = id.clone();
-                let completed = coordinator.step_soon(move |hosted, journal| {
-                    hosted.step(journal, |shard, step| shard.on_markers_written(step, &id))
+                let completed = coordinator.step_soon(move |hosted, writer| {
+                    hosted.step(writer, |shard, step| shard.on_markers_written(step, &id))
                 });
                 if !matches!(completed.get().await, Some(Some(Err(_)))) {
                     return;

@@ -147,8 +147,8 @@ impl Transactions {
         let coordinator = self.coordinator(id)?;
         let submit = |request| {
             let (id, client) = (id.clone(), client.clone());
-            Arc::clone(&coordinator).submit(move |hosted, journal, to| {
-                hosted.step(journal, |shard, step: &mut Step<'_, '_>| {
+            Arc::clone(&coordinator).submit(move |hosted, writer, to| {
+                hosted.step(writer, |shard, step: &mut Step<'_, '_>| {
                     shard.on_request(step, &id, request, client, to);
                 });
             })
@@ -243,7 +243,7 @@ async fn look<T: Send + 'static>(
     coordinator: Arc<Coordinator<HostedShard>>,
     read: impl FnOnce(&Table) -> T + Send + 'static,
 ) -> Result<T, ErrorCode> {
-    coordinator.submit(|hosted, journal, to| journal.reply(to, read(hosted.table()))).await
+    coordinator.submit(|hosted, writer, to| writer.reply(to, read(hosted.table()))).await
 }
 
 /// Returns the partition of `__transaction_state` that keeps an id, and its leader; `None` while the topic does not exist.

@@ -16,9 +16,9 @@ use ottla_wire::ErrorCode;
 
 use super::{Gauges, Shared, Transactions};
 use crate::hosted::Hosted;
-use crate::journal::{Journal, NewRecord, To};
 use crate::load::{Entry, Kind, Replayed};
 use crate::pool::Share;
+use crate::writer::{NewRecord, To, Writer};
 
 /// The most memory for the transactional ids of a cluster, divided among the partitions of `__transaction_state`. It holds about 750,000 ids.
 const IDS_BYTES_MAX: usize = 256 << 20;
@@ -73,7 +73,7 @@ impl HostedShard {
     /// Runs a function on the shard. Returns `None` if the broker is gone.
     pub(super) fn step<T>(
         &mut self,
-        journal: &Journal<'_, Self>,
+        writer: &Writer<'_, Self>,
         act: impl FnOnce(&mut Shard<To<Reply>>, &mut Step<'_, '_>) -> T,
     ) -> Option<T> {
         let shared = self.shared.upgrade()?;
@@ -83,7 +83,7 @@ impl HostedShard {
             ids: pool.charge(),
             leases: BTreeMap::new(),
         });
-        let done = act(&mut self.shard, &mut Step { journal, shared, memory });
+        let done = act(&mut self.shard, &mut Step { writer, shared, memory });
         memory.ids.resize(self.shard.table().id_bytes() as u64);
         self.count(self.shard.table().counts());
         Some(done)
@@ -125,8 +125,8 @@ impl Hosted for HostedShard {
         Ok(Kind::Known)
     }
 
-    fn start(&mut self, journal: &Journal<'_, Self>) {
-        self.step(journal, |shard, step| {
+    fn start(&mut self, writer: &Writer<'_, Self>) {
+        self.step(writer, |shard, step| {
             for (id, transaction) in shard.table().iter() {
                 step.resize_lease(id, shard.table().owner(id), bytes_of_partitions(transaction));
             }
@@ -139,9 +139,9 @@ impl Hosted for HostedShard {
         (0 < self.shared.strong_count()).then(|| self.shard.next_due())
     }
 
-    fn tick(&mut self, journal: &Journal<'_, Self>) {
-        self.step(journal, |shard, step| {
-            shard.set_wall_trusted(step.shared.replicas.wall_clock().is_trusted(journal.now));
+    fn tick(&mut self, writer: &Writer<'_, Self>) {
+        self.step(writer, |shard, step| {
+            shard.set_wall_trusted(step.shared.replicas.wall_clock().is_trusted(writer.now));
             step.update_share(shard);
             shard.on_time(step);
         });
@@ -150,14 +150,14 @@ impl Hosted for HostedShard {
 
 /// The shard's environment during one step.
 pub(super) struct Step<'j, 'c> {
-    journal: &'j Journal<'c, HostedShard>,
+    writer: &'j Writer<'c, HostedShard>,
     shared: Arc<Shared>,
     memory: &'j mut Memory,
 }
 
 impl Step<'_, '_> {
     fn update_share(&mut self, shard: &mut Shard<To<Reply>>) {
-        if let Some(bytes) = self.shared.pool.share_bytes(&self.journal.coordinator.partition) {
+        if let Some(bytes) = self.shared.pool.share_bytes(&self.writer.coordinator.partition) {
             self.memory.share.resize(bytes);
             shard.set_id_bytes_max(bytes as usize);
         }
@@ -182,13 +182,13 @@ impl Step<'_, '_> {
         let lease = self.memory.leases.entry(id.clone()).or_insert_with(|| pool.lease(owner.as_ref()));
         // Open transactions go first, because they free their memory when they end.
         let need = if lease.bytes() == 0 { Need::Creation } else { Need::Growth };
-        pool.grow(lease, bytes, need, self.journal.now.instant).then_some(()).ok_or(ErrorCode::CoordinatorNotAvailable)
+        pool.grow(lease, bytes, need, self.writer.now.instant).then_some(()).ok_or(ErrorCode::CoordinatorNotAvailable)
     }
 }
 
 impl Host<To<Reply>> for Step<'_, '_> {
     fn now(&self) -> Now {
-        self.journal.now
+        self.writer.now
     }
 
     fn version(&self) -> TransactionVersion {
@@ -210,17 +210,17 @@ impl Host<To<Reply>> for Step<'_, '_> {
         // already accepted.
         let mut states = records.iter().filter_map(|record| record.transaction.as_ref()).map(|one| one.state);
         if states.any(|state| matches!(state, State::Prepare(_) | State::Complete(_))) {
-            return self.journal.append_of_any_size(encoded);
+            return self.writer.append_of_any_size(encoded);
         }
-        self.journal.append(encoded)
+        self.writer.append(encoded)
     }
 
     fn reply(&mut self, to: To<Reply>, reply: Reply) {
-        self.journal.reply(to, reply);
+        self.writer.reply(to, reply);
     }
 
     fn on_refused(&mut self, client: Option<&Principal>) {
-        self.shared.pool.on_refused(client, self.journal.now.instant);
+        self.shared.pool.on_refused(client, self.writer.now.instant);
     }
 
     fn on_event(&mut self, id: &TransactionalId, producer: Producer, event: ProducerEvent) {
@@ -232,7 +232,7 @@ impl Host<To<Reply>> for Step<'_, '_> {
         };
         let is_refusal = event == ProducerEvent::Fenced;
         let limit = if is_refusal { &self.shared.refusal_log_limit } else { &self.shared.log_limit };
-        limit.write(self.journal.now.instant, |omitted_before| {
+        limit.write(self.writer.now.instant, |omitted_before| {
             tracing::info!(
                 target: "ottla_transactions::shard",
                 transactional_id = clipped(id.as_str()),
@@ -246,7 +246,7 @@ impl Host<To<Reply>> for Step<'_, '_> {
 
     fn write_markers(&mut self, ending: Ending) {
         let transactions = Transactions { shared: Arc::clone(&self.shared) };
-        let finished = transactions.finish(Arc::clone(self.journal.coordinator), ending, self.journal.end());
+        let finished = transactions.finish(Arc::clone(self.writer.coordinator), ending, self.writer.end());
         self.shared.disks.runtime().spawn(Box::pin(finished));
     }
 }

@@ -35,15 +35,15 @@ pub(crate) struct Answered<T> {
 }
 
 /// A shard's access to its partition.
-pub(crate) struct Journal<'c, S: Hosted> {
+pub(crate) struct Writer<'c, S: Hosted> {
     pub(crate) coordinator: &'c Arc<Coordinator<S>>,
     /// The time of the step.
     pub(crate) now: Now,
 }
 
-impl<'c, S: Hosted> Journal<'c, S> {
-    pub(crate) fn new(coordinator: &'c Arc<Coordinator<S>>) -> Journal<'c, S> {
-        Journal { coordinator, now: coordinator.disks.runtime().now() }
+impl<'c, S: Hosted> Writer<'c, S> {
+    pub(crate) fn new(coordinator: &'c Arc<Coordinator<S>>) -> Writer<'c, S> {
+        Writer { coordinator, now: coordinator.disks.runtime().now() }
     }
 
     /// Returns the offset of the next record.
