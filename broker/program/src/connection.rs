@@ -6,6 +6,7 @@
 
 mod output;
 mod oversized;
+mod wide;
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -199,7 +200,8 @@ async fn open<'a>(
     }
     frames.caller = activity.caller(user);
     let client = is_client.then(|| reserve(frames.caller, stream).ok_or_else(refuse)).transpose()?;
-    let out = Output::new(shell, frames.caller, client, limits);
+    let mut out = Output::new(shell, frames.caller, client, limits);
+    out.claims_node = activity.is_node.load(Ordering::Relaxed);
     Ok((frames, out))
 }
 

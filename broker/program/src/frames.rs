@@ -30,7 +30,7 @@ const STALL_MAX: Duration = Duration::from_secs(30);
 /// The same while other frames wait for memory.
 const CONTENDED_STALL_MAX: Duration = Duration::from_secs(10);
 /// How long a frame may wait for memory. Its client has usually given up by then, but the unread bytes hide that.
-const STARVATION_MAX: Duration = Duration::from_secs(30);
+pub(crate) const STARVATION_MAX: Duration = Duration::from_secs(30);
 
 /// A frame that waits for memory comes over a fast link if this much of it arrives within this time. It fits into the
 /// first window of a socket.

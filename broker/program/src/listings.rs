@@ -74,8 +74,15 @@ impl Listings {
         self.in_turn(|| measured(share)).await
     }
 
+    /// Runs a wide request, which has its memory already, as a costly listing of its caller.
+    pub(crate) async fn run_wide<T>(&self, caller: Caller, work: impl FnOnce() -> T) -> T {
+        let places = self.queue(caller, Duration::ZERO);
+        let _place = places.acquire().await;
+        self.in_turn(work).await
+    }
+
     /// Runs costly work once it has a turn, on a thread that serves no connection.
-    pub(crate) async fn in_turn<T>(&self, work: impl FnOnce() -> T) -> T {
+    async fn in_turn<T>(&self, work: impl FnOnce() -> T) -> T {
         let _turn = self.turns.acquire().await;
         step_back().await;
         ottla_waiting::blocking(work)

@@ -27,7 +27,7 @@ pub(crate) struct Memory {
     pub(crate) requests: Arc<Pool>,
     /// The same for the listeners between nodes, so that the unfinished frames of clients cannot stall replication.
     pub(crate) node_requests: Arc<Pool>,
-    /// The entries of the nodes' wide requests. They wait apart from the frames, which they would otherwise deadlock with.
+    /// The entries of the nodes' wide requests, while they are handled. In one budget with the frames, they would deadlock.
     pub(crate) node_entries: Arc<Budget>,
     /// Buffers for clients that have not logged in yet. This pool has no budget: `login_memory` bounds them.
     pub(crate) logins: Arc<Pool>,

@@ -33,6 +33,6 @@ pub use call::{
     Preflight, Proof, Reply, Reports, Splice, Summary, WEIGHT_MAX, WEIGHT_USUAL, gssapi, served, trace_parent, zones,
 };
 pub use dispatch::cost::{Cost, REPORTS, has_node_client_id};
-pub use dispatch::wide::ENTRY_BYTES;
+pub use dispatch::wide::{ENTRY_BYTES, Purpose};
 pub use handlers::produce::{expects_no_response, is_produce};
 pub use handlers::sasl::{self, PendingLogin, Session, Step};

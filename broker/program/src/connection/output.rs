@@ -4,12 +4,12 @@ use std::future::pending;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use ottla_api::{Answer, Close, Cost, Handled, Overlap, Reply};
+use ottla_api::{Answer, Close, Cost, Handled, Overlap, Purpose, Reply};
 use ottla_waiting::MaybeReady;
 use tokio::io::Interest;
 use tokio::time::timeout;
 
-use super::{End, Limits, unsent};
+use super::{End, Limits, unsent, wide};
 use crate::memory::{Caller, ClientMemory, GUARANTEED_BYTES, Lane, Share};
 use crate::metrics::{QueueSize, Sending};
 use crate::responses::Responses;
@@ -36,6 +36,8 @@ pub(super) struct Output<'a> {
     caller: Caller,
     /// `None` on a listener between nodes, whose requests never wait for those of clients.
     pub(super) client: Option<ClientMemory<'a>>,
+    /// The peer has the client id of a node, on a listener that nodes share with clients.
+    pub(super) claims_node: bool,
     /// The memory of the next response. Requests that reserve some do not overlap.
     share: Option<Share>,
     /// The estimate that the next response corrects.
@@ -59,6 +61,7 @@ impl<'a> Output<'a> {
             request: None,
             caller,
             client,
+            claims_node: false,
             share: None,
             report_bytes: None,
             pace: Duration::MAX,
@@ -79,7 +82,7 @@ impl<'a> Output<'a> {
         let queue = &traffic.requests.waiting_requests;
         // The waits are boxed, so that they add nothing to the size of an idle connection.
         if let Some(bytes) = apis.wide_bytes(frame) {
-            return Box::pin(self.admit_wide(stream, bytes, handle)).await;
+            return Box::pin(self.admit_wide(stream, frame, bytes, handle)).await;
         }
         if self.client.is_none() {
             return Ok(handle()?);
@@ -98,10 +101,7 @@ impl<'a> Output<'a> {
                 Ok(handle()?)
             }
             Cost::Report(place) => {
-                let bytes = self.report_bytes.insert(&memory.report_bytes[place]).load(Ordering::Relaxed);
-                // The estimate may come from another user.
-                let bytes = if memory.responses.reserved_by(self.caller) == 0 { 0 } else { bytes };
-                let reserved = memory.responses.reserve(self.caller, bytes.max(GUARANTEED_BYTES));
+                let reserved = memory.responses.reserve(self.caller, self.expect_report(place));
                 self.share = Some(Box::pin(self.wait(stream, queue, reserved)).await?);
                 Ok(handle()?)
             }
@@ -121,21 +121,47 @@ impl<'a> Output<'a> {
         }
     }
 
-    /// Handles a request with very many entries once there is room for them. They count until its response is built.
+    /// Returns the memory to reserve for a report. Its response will correct the estimate.
+    fn expect_report(&mut self, place: usize) -> usize {
+        let memory = &self.shell.memory;
+        let bytes = self.report_bytes.insert(&memory.report_bytes[place]).load(Ordering::Relaxed);
+        // The estimate may come from another user.
+        if memory.responses.reserved_by(self.caller) == 0 { GUARANTEED_BYTES } else { bytes.max(GUARANTEED_BYTES) }
+    }
+
+    /// Handles a request with very many entries once there is room for them.
     async fn admit_wide(
         &mut self,
         stream: &Stream,
-        bytes: usize,
+        frame: &[u8],
+        mut bytes: usize,
         handle: impl FnOnce() -> Result<Handled, String>,
     ) -> Result<Handled, End> {
         let Shell { memory, listings, traffic, .. } = self.shell;
-        let (caller, queue) = (self.caller.in_lane(Lane::Slow), &traffic.requests.waiting_requests);
-        if self.client.is_none() {
-            self.share = Some(self.wait(stream, queue, memory.node_entries.reserve(caller, bytes)).await?);
+        let (caller, queue) = (self.caller, &traffic.requests.waiting_requests);
+        let purpose = Purpose::of(frame);
+        let is_from_node = match self.client {
+            None => purpose != Purpose::Forwarding,
+            Some(_) => self.claims_node && purpose == Purpose::Replication,
+        };
+        if is_from_node {
+            // The share ends before the request waits, because it may wait for another request of a node.
+            let _share = self.wait(stream, queue, wide::reserve(&memory.node_entries, caller, bytes)).await??;
             return Ok(ottla_waiting::blocking(handle)?);
         }
-        self.share = Some(self.wait(stream, queue, memory.responses.reserve(caller, bytes)).await?);
-        Ok(self.wait(stream, queue, listings.in_turn(handle)).await??)
+        if let Cost::Report(place) = Cost::of(frame, memory.is_limited) {
+            bytes = bytes.max(self.expect_report(place));
+        }
+        let share = self.wait(stream, queue, wide::reserve(&memory.responses, caller, bytes)).await??;
+        let mut handled = match purpose {
+            Purpose::Consumption => handle()?,
+            _ => self.wait(stream, queue, listings.run_wide(caller, handle)).await??,
+        };
+        if share.is_overdraft() {
+            handled.answer = wide::unless_contended(handled.answer, &memory.responses);
+        }
+        self.share = Some(share);
+        Ok(handled)
     }
 
     /// Returns an empty share of the memory for responses.

@@ -26,7 +26,9 @@ const LENGTH_MAX: usize = 100 << 20;
 /// The names and partitions of a request up to this size need no room in a budget. That is about 1,000 partitions.
 const UNCOUNTED_BYTES_MAX: usize = 4 << 10;
 /// The memory of a topic or partition in the response.
-const ENTRY_BYTES: usize = 256;
+const ANSWERED_BYTES: usize = 256;
+/// The share grows in these steps, each of which takes the lock of its budget.
+const STEP_BYTES: usize = 32 << 10;
 /// The partitions of each response that also get the reason. On all, it would make the response five times as large.
 const EXPLAINED_MAX: usize = 16;
 /// How long the request may take to arrive: the default timeout of clients. A slower peer would only keep the memory.
@@ -48,6 +50,7 @@ struct Body<R> {
     /// The size of the names and partitions that were read, and their number.
     outline_bytes: usize,
     entries: usize,
+    skipped_bytes: usize,
     share: Share,
 }
 
@@ -80,12 +83,17 @@ async fn refusal(start: &[u8], rest: impl AsyncRead + Unpin, reason: &str, share
     let form = ProduceRequest::form(header.request_api_version)?;
     let (_transactional_id, acks, _timeout_ms) = (reader.nullable_string(form)?, reader.int16()?, reader.int32()?);
     ensure!(acks != 0, "only a closed connection can tell a producer with acks=0");
-    let mut body = Body { input: BufReader::new(reader.rest().chain(rest)), form, outline_bytes: 0, entries: 0, share };
+    let input = BufReader::new(reader.rest().chain(rest));
+    let mut body = Body { input, form, outline_bytes: 0, entries: 0, skipped_bytes: 0, share };
     let mut topics = Vec::new();
     for _ in 0..body.length().await? {
         topics.push(body.topic().await?);
+        // Any batch is larger than a `Topic`. Empty topics would reserve far more memory than their sender has sent.
+        ensure!(topics.len() * size_of::<Topic>() <= UNCOUNTED_BYTES_MAX + body.skipped_bytes, "the topics are empty");
     }
     copy_buf(&mut body.input, &mut sink()).await?;
+    // Only now, so that a peer that stalls keeps no memory for its response.
+    body.reserve(body.entries * ANSWERED_BYTES)?;
     let mut reasons = std::iter::repeat_n(reason, EXPLAINED_MAX);
     let mut partition = |index: &i32| PartitionProduceResponse {
         index: *index,
@@ -161,15 +169,46 @@ impl<R: AsyncBufRead + Unpin> Body<R> {
 
     async fn skip(&mut self, length: usize) -> Result<()> {
         let skipped = copy_buf(&mut (&mut self.input).take(length as u64), &mut sink()).await?;
+        self.skipped_bytes += length;
         (skipped == length as u64).then_some(()).context("the request ends early")
     }
 
     fn charge(&mut self, bytes: usize) -> Result<()> {
         self.outline_bytes += bytes;
         self.entries += 1;
-        let fits = self.outline_bytes <= UNCOUNTED_BYTES_MAX
-            || self.share.try_grow(2 * self.outline_bytes + self.entries * ENTRY_BYTES);
+        self.reserve(0)
+    }
+
+    /// Reserves the memory of the outline, whose vectors grow by doubling, and of the response.
+    fn reserve(&mut self, response_bytes: usize) -> Result<()> {
+        let bytes = (2 * self.outline_bytes + response_bytes).next_multiple_of(STEP_BYTES);
+        let fits = self.outline_bytes <= UNCOUNTED_BYTES_MAX || self.share.try_grow(bytes);
         ensure!(fits, "the request has too many partitions");
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use ottla_wire::frame::request_frame;
+    use ottla_wire::produce_request::TopicProduceData;
+
+    use super::*;
+    use crate::memory::{Budget, Caller};
+
+    #[tokio::test(start_paused = true)]
+    async fn an_unfinished_request_reserves_little_more_than_it_has_sent() {
+        for (topics, partitions) in [(1, 20_000), (20_000, 0)] {
+            let partition_data = vec![Default::default(); partitions].into();
+            let topic_data = vec![TopicProduceData { partition_data, ..Default::default() }; topics].into();
+            let request = ProduceRequest { acks: 1, topic_data, ..Default::default() };
+            let frame = request_frame(&request, 9, 1, None).unwrap().into_bytes();
+            let (budget, (_peer, rest)) = (Budget::new(40 << 20), tokio::io::duplex(1));
+            let refusing = pin!(refusal(&frame[4..], rest, "", budget.charge(Caller::default(), 0)));
+            assert!(!matches!(timeout(ARRIVAL_MAX, refusing).await, Ok(Ok(_))));
+            assert!(budget.used() < 2 * frame.len(), "{} bytes", budget.used());
+        }
     }
 }

@@ -303,6 +303,10 @@ impl Share {
         self.bytes
     }
 
+    pub(crate) fn is_overdraft(&self) -> bool {
+        self.source == Source::Overdraft
+    }
+
     /// Replaces an estimate by the real size, without waiting. A share that fits by then gives up the overdraft.
     pub(crate) fn resize(&mut self, bytes: usize) {
         Arc::clone(&self.budget).change(|state| {

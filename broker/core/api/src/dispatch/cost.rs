@@ -73,7 +73,7 @@ pub fn has_node_client_id(frame: &[u8]) -> bool {
 }
 
 /// Returns `None` for a follower, which may share a listener with clients and must not wait for them.
-fn consumed_partitions(frame: &[u8]) -> Option<usize> {
+pub(super) fn consumed_partitions(frame: &[u8]) -> Option<usize> {
     let mut reader = Reader::new(frame);
     let version = RequestHeader::read_frame(&mut reader).ok()?.1.request_api_version;
     let request = FetchRequest::read(&mut reader, version).ok()?;

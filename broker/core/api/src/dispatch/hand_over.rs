@@ -14,13 +14,13 @@ use crate::handlers::envelope::is_forwarded;
 
 /// The largest request of a client that the controller decides. Decoding and authorizing it delays votes and heartbeats.
 const CLIENT_BYTES_MAX: usize = 16 << 20;
+/// The most entries of such a request, for the same reason.
+const CLIENT_ENTRIES_MAX: usize = 250_000;
 
 /// Hands a request to the active controller, forwarding it if that is another node. Requests on a controller
 /// listener are never forwarded: an inactive controller rejects them.
 pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Answered {
-    if CLIENT_BYTES_MAX < body.frame.len() && is_forwarded(context.head.api) {
-        let reason =
-            format!("a request for the controller may have {CLIENT_BYTES_MAX} bytes (got {})", body.frame.len());
+    if let Some(reason) = excess(context, &body) {
         return Ok(MaybeReady::Now(wide::refuse(apis, context, &body, reason)));
     }
     let is_here = apis.node.controller.active() == ActiveController::Here;
@@ -38,6 +38,19 @@ pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<
     };
     let deciding = decide_here(Arc::clone(apis), OwnedContext::of(context), frame, body.begin());
     Ok(MaybeReady::Later(Box::pin(deciding)))
+}
+
+/// Returns why a client's request is too large for the controller, if it is.
+fn excess(context: &Context<'_>, body: &Body<'_>) -> Option<String> {
+    if !is_forwarded(context.head.api) {
+        return None;
+    }
+    let bytes = body.frame.len();
+    if CLIENT_BYTES_MAX < bytes {
+        return Some(format!("a request for the controller may have {CLIENT_BYTES_MAX} bytes (got {bytes})"));
+    }
+    let entries = wide::entries_beyond(CLIENT_ENTRIES_MAX, context, body)?;
+    Some(format!("a request for the controller may have {CLIENT_ENTRIES_MAX} entries (got {entries})"))
 }
 
 /// Forwards a request to the active controller, which is another node.

@@ -1,11 +1,13 @@
 //! The response that refuses a whole request, for each API whose request has arrays.
 //!
 //! A response with an error code of its own needs only that. Any other repeats the request's entries, each with the code.
-//! It contains only what the client has sent, so it needs no authorization.
+//! It contains only what the client has sent and the addresses of the brokers, so it needs no authorization.
 
+use ottla_wire::metadata_response::MetadataResponseBroker;
 use ottla_wire::{ApiKey, Array, Budget, Element, ErrorCode, Message, Reader};
 
-use crate::call::{Encoded, Head};
+use crate::call::{Context, Encoded};
+use crate::handlers::metadata;
 
 /// Clients do not retry this error, and every API allows it.
 const CODE: ErrorCode = ErrorCode::PolicyViolation;
@@ -16,10 +18,12 @@ const CODE: ErrorCode = ErrorCode::PolicyViolation;
 /// |---|---|
 /// | `field` | the error code |
 /// | `field: reason` | the reason for the refusal |
+/// | `field: brokers` | the live brokers, without which clients ignore the response |
 /// | `field: self` | the request's entry, which is a plain name or number |
 /// | `field = other` | the field `other` of the request |
 /// | `field in other { items }` | one entry for each in the request's array `other` |
 /// | `[versions] { items }` | what the items say, but only in these versions |
+/// | `[versions] close` | nothing: these versions cannot report an error |
 macro_rules! set {
     ($with:ident, $to:ident, $from:ident;) => {};
     ($with:ident, $to:ident, $from:ident; $field:ident $(, $($rest:tt)*)?) => {
@@ -29,6 +33,15 @@ macro_rules! set {
     ($with:ident, $to:ident, $from:ident; $field:ident: reason $(, $($rest:tt)*)?) => {
         $to.$field = Some($with.reason.into());
         set!($with, $to, $from; $($($rest)*)?);
+    };
+    ($with:ident, $to:ident, $from:ident; $field:ident: brokers $(, $($rest:tt)*)?) => {
+        $to.$field = std::mem::take(&mut $with.brokers).into();
+        set!($with, $to, $from; $($($rest)*)?);
+    };
+    ($with:ident, $to:ident, $from:ident; [$versions:expr] close) => {
+        if ($versions).contains(&$with.version) {
+            return None;
+        }
     };
     ($with:ident, $to:ident, $from:ident; $field:ident: self $(, $($rest:tt)*)?) => {
         $to.$field = $from.clone().into();
@@ -59,6 +72,7 @@ macro_rules! set {
 struct Refusing<'a> {
     version: i16,
     reason: &'a str,
+    brokers: Vec<MetadataResponseBroker<'a>>,
     budget: &'a mut Budget,
 }
 
@@ -130,8 +144,14 @@ macro_rules! refusals {
         }
 
         /// Returns the refusal of a request, unless its version has no error code or the refusal exceeds the budget.
-        pub(super) fn response(head: Head, mut body: Reader<'_>, reason: &str, budget: &mut Budget) -> Option<Encoded> {
-            let with = &mut Refusing { version: head.version, reason, budget };
+        pub(super) fn response(
+            context: &Context<'_>,
+            mut body: Reader<'_>,
+            reason: &str,
+            budget: &mut Budget,
+        ) -> Option<Encoded> {
+            let (head, brokers) = (context.head, metadata::brokers(context).collect());
+            let with = &mut Refusing { version: head.version, reason, brokers, budget };
             match head.api.key() {
                 $(ottla_wire::$request::KEY => {
                     let _request = ottla_wire::$request::read(&mut body, head.version).ok()?;
@@ -164,7 +184,11 @@ refusals! {
         responses in resources { resource_type = resource_type, resource_name = resource_name, error_code }
     };
     AlterPartitionRequest => AlterPartitionResponse { error_code };
-    AlterPartitionReassignmentsRequest => AlterPartitionReassignmentsResponse { error_code, error_message: reason };
+    AlterPartitionReassignmentsRequest => AlterPartitionReassignmentsResponse {
+        error_code,
+        error_message: reason,
+        responses in topics { name = name, partitions in partitions { partition_index = partition_index, error_code } }
+    };
     AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse {
         results in dirs.topics { topic_name = name, partitions in partitions { partition_index: self, error_code } }
     };
@@ -204,7 +228,7 @@ refusals! {
     };
     DescribeDelegationTokenRequest => DescribeDelegationTokenResponse { error_code };
     DescribeGroupsRequest => DescribeGroupsResponse { groups in groups { group_id: self, error_code } };
-    DescribeLogDirsRequest => DescribeLogDirsResponse { error_code };
+    DescribeLogDirsRequest => DescribeLogDirsResponse { error_code, [..3] close };
     DescribeProducersRequest => DescribeProducersResponse {
         topics in topics { name = name, partitions in partition_indexes { partition_index: self, error_code } }
     };
@@ -248,7 +272,9 @@ refusals! {
     };
     ListPartitionReassignmentsRequest => ListPartitionReassignmentsResponse { error_code, error_message: reason };
     ListTransactionsRequest => ListTransactionsResponse { error_code };
-    MetadataRequest => MetadataResponse { topics in topics { name = name, topic_id = topic_id, error_code } };
+    MetadataRequest => MetadataResponse {
+        brokers: brokers, topics in topics { name = name, topic_id = topic_id, error_code }
+    };
     OffsetCommitRequest => OffsetCommitResponse {
         topics in topics {
             name = name, topic_id = topic_id, partitions in partitions { partition_index = partition_index, error_code }

@@ -4,9 +4,12 @@
 //! sees them, which allocates nothing. The shell reserves their memory, and a request that needs more than any request
 //! may take is refused. Handlers can therefore collect the arrays of a request freely.
 
-use ottla_config::memory::LIMIT;
-use ottla_wire::{AlterPartitionRequest, ApiKey, Budget, EnvelopeRequest, Message, Reader, RequestHeader};
+use ottla_config::memory::{FETCHED_PARTITION_BYTES, LIMIT};
+use ottla_wire::{
+    AlterPartitionRequest, ApiKey, Budget, ElectLeadersRequest, EnvelopeRequest, Message, Reader, RequestHeader,
+};
 
+use super::cost::consumed_partitions;
 use super::refusals;
 use crate::call::{Answer, Apis, Body, Close, Context, request_bytes_max};
 
@@ -16,13 +19,48 @@ pub const ENTRY_BYTES: usize = 512;
 /// A request with up to this many entries reserves no memory for them.
 const USUAL_ENTRIES_MAX: usize = 2048;
 
+/// A fetch of up to this size cannot read more partitions than that, so it is not counted.
+const USUAL_FETCH_BYTES_MAX: usize = 16 * USUAL_ENTRIES_MAX;
+
+/// The length of a topic name that an entry has room to quote.
+const QUOTED_BYTES_MAX: usize = 64;
+
+/// What a wide request claims to be for. It decides which other requests it may wait for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// Replication, or the end of a transaction. The requests of clients wait for these.
+    Replication,
+    /// A consumer's fetch.
+    Consumption,
+    /// A client's request that a broker has forwarded.
+    Forwarding,
+    /// Any other request.
+    Other,
+}
+
+impl Purpose {
+    /// Returns the purpose of a frame.
+    pub fn of(frame: &[u8]) -> Purpose {
+        match split(frame).map(|(api, ..)| api) {
+            Some(ApiKey::Fetch) if consumed_partitions(frame).is_some() => Purpose::Consumption,
+            Some(ApiKey::Fetch | ApiKey::OffsetForLeaderEpoch | ApiKey::WriteTxnMarkers) => Purpose::Replication,
+            Some(ApiKey::Envelope) => Purpose::Forwarding,
+            _ => Purpose::Other,
+        }
+    }
+}
+
 impl Apis {
     /// Returns the memory to reserve before a frame is handled, if it has very many entries.
     ///
-    /// A produce is left out, because its records outweigh its entries. A fetch has its own [`Cost`](crate::Cost).
+    /// A produce is left out, because its records outweigh its entries.
     pub fn wide_bytes(&self, frame: &[u8]) -> Option<usize> {
         let is = |api: ApiKey| frame.starts_with(&api.key().to_be_bytes());
-        if frame.len() <= USUAL_ENTRIES_MAX || is(ApiKey::Produce) || is(ApiKey::Fetch) {
+        let (usual_bytes_max, entry_bytes) = match is(ApiKey::Fetch) {
+            true => (USUAL_FETCH_BYTES_MAX, FETCHED_PARTITION_BYTES as usize),
+            false => (USUAL_ENTRIES_MAX, ENTRY_BYTES),
+        };
+        if frame.len() <= usual_bytes_max || is(ApiKey::Produce) {
             return None;
         }
         let (api, version, mut body) = split(frame)?;
@@ -37,21 +75,14 @@ impl Apis {
             return None;
         }
         // The refusal of a wider request stays within the same limit.
-        Some(request_bytes_max(&self.node.config()).min(entries * ENTRY_BYTES))
+        Some(request_bytes_max(&self.node.config()).min(entries * entry_bytes))
     }
 }
 
 /// Returns the refusal of a request that has too many entries for the memory limit.
 pub(super) fn check(apis: &Apis, context: &Context<'_>, body: &Body<'_>) -> Option<Answer> {
     let entries_max = request_bytes_max(context.view.config) / ENTRY_BYTES;
-    // Each entry takes at least one byte.
-    if body.frame.len() <= entries_max {
-        return None;
-    }
-    let entries = entries(context.head.api, context.version(), body.reader.clone())?;
-    if entries <= entries_max {
-        return None;
-    }
+    let entries = entries_beyond(entries_max, context, body)?;
     let reason = format!(
         "a request may name {entries_max} topics, partitions and other entries (got {entries}); \
          raise the memory limit ({LIMIT})"
@@ -59,11 +90,20 @@ pub(super) fn check(apis: &Apis, context: &Context<'_>, body: &Body<'_>) -> Opti
     Some(refuse(apis, context, body, reason))
 }
 
+/// Returns the number of a request's entries, if it has more than `entries_max`.
+pub(super) fn entries_beyond(entries_max: usize, context: &Context<'_>, body: &Body<'_>) -> Option<usize> {
+    // Each entry takes at least one byte.
+    if body.frame.len() <= entries_max {
+        return None;
+    }
+    entries(context.head.api, context.version(), body.reader.clone()).filter(|entries| entries_max < *entries)
+}
+
 /// Refuses a whole request with POLICY_VIOLATION, or closes its connection if that is impossible.
 pub(super) fn refuse(apis: &Apis, context: &Context<'_>, body: &Body<'_>, reason: String) -> Answer {
     apis.log_refusal(context, &reason);
     let mut budget = Budget::of(request_bytes_max(context.view.config));
-    match refusals::response(context.head, body.reader.clone(), &reason, &mut budget) {
+    match refusals::response(context, body.reader.clone(), &reason, &mut budget) {
         Some(response) => response.into(),
         None => Answer::Close(Close::TooLarge(reason)),
     }
@@ -83,6 +123,13 @@ fn entries(api: ApiKey, version: i16, mut body: Reader<'_>) -> Option<usize> {
         let request = AlterPartitionRequest::read(&mut body, version).ok()?;
         let changes: usize = request.topics.iter().map(|topic| 1 + topic.partitions.len()).sum();
         return Some(changes + (body.entries() - changes) * 32 / ENTRY_BYTES);
+    }
+    if api == ApiKey::ElectLeaders {
+        // The error of each partition may quote its topic, in the decision and in the response's growing buffer.
+        let request = ElectLeadersRequest::read(&mut body, version).ok()?;
+        let topics = request.topic_partitions.iter().flatten();
+        let quoted = topics.map(|topic| topic.topic.len().saturating_sub(QUOTED_BYTES_MAX) * topic.partitions.len());
+        return Some(body.entries() + 4 * quoted.sum::<usize>() / ENTRY_BYTES);
     }
     refusals::walk(api, version, &mut body)?;
     Some(body.entries())

@@ -62,12 +62,6 @@ pub(crate) fn handle<'a>(
     }
     let cluster_operations =
         if request.include_cluster_authorized_operations { cluster_operations(context) } else { OPERATIONS_OMITTED };
-    let brokers = topics::live_brokers(context).map(|broker| MetadataResponseBroker {
-        node_id: broker.node.0,
-        host: Cow::Borrowed(broker.host),
-        port: broker.port,
-        rack: broker.rack.map(Cow::Borrowed),
-    });
     let key = if with_operations || 0 < context.head.throttle_ms {
         None
     } else {
@@ -78,7 +72,7 @@ pub(crate) fn handle<'a>(
     let build = || {
         context.head.encode(&MetadataResponse {
             throttle_time_ms: context.head.throttle(),
-            brokers: brokers.collect(),
+            brokers: brokers(context).collect(),
             cluster_id: Some(Cow::Borrowed(context.view.cluster_id)),
             controller_id: any_live_broker(context).0,
             topics: found.into_iter().map(entry).collect(),
@@ -119,6 +113,16 @@ fn cache_key(
 pub(crate) fn any_live_broker(context: &Context<'_>) -> NodeId {
     let own = context.view.image.cluster.is_active(context.view.node_id).then_some(context.view.node_id);
     own.or_else(|| topics::live_brokers(context).next().map(|broker| broker.node)).unwrap_or(NodeId::NONE)
+}
+
+/// Returns the live brokers, as the response lists them.
+pub(crate) fn brokers<'a>(context: &Context<'a>) -> impl Iterator<Item = MetadataResponseBroker<'a>> {
+    topics::live_brokers(context).map(|broker| MetadataResponseBroker {
+        node_id: broker.node.0,
+        host: Cow::Borrowed(broker.host),
+        port: broker.port,
+        rack: broker.rack.map(Cow::Borrowed),
+    })
 }
 
 /// Returns the peer's authorized operations on the cluster; none if it may not describe the cluster.

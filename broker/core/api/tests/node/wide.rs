@@ -5,7 +5,7 @@ mod requests;
 use std::sync::Arc;
 
 use ottla_api::served::is_served;
-use ottla_api::{Answer, ENTRY_BYTES, ErrorCounts, Listener, ListenerRole};
+use ottla_api::{Answer, ENTRY_BYTES, ErrorCounts, Listener, ListenerRole, Purpose};
 use ottla_config::memory::Part;
 use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::*;
@@ -115,14 +115,61 @@ fn a_request_takes_about_the_memory_that_it_reserves() {
     for width in [Width::unknown(4, 1000), Width::unknown(4000, 1)] {
         requests::each(&width, |api, versions, encode| {
             let frame = encode(*versions.end());
-            // A fetch reserves by its own rule, and the rest have only four entries.
+            // A short fetch is not counted, and the rest have only four entries.
             let Some(reserved) = world.apis.wide_bytes(&frame) else {
-                return assert!(api == ApiKey::Fetch || frame.len() < 200, "{api:?}");
+                return assert!(frame.len() < if api == ApiKey::Fetch { 32 << 10 } else { 200 }, "{api:?}");
             };
             let peak = allocation_counter::measure(|| drop(send(&mut world, api, &frame))).bytes_max as usize;
             assert!(peak <= reserved + reserved / 8, "{api:?} took {peak} bytes, and reserved {reserved}");
         });
     }
+}
+
+#[test]
+fn a_wide_fetch_reserves_memory_whoever_claims_to_send_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::new(folder.path(), "");
+    let topic = fetch_request::ForgottenTopic { partitions: (0..10_000).collect(), ..Default::default() };
+    for (replica_id, purpose) in [(-1, Purpose::Consumption), (2, Purpose::Replication)] {
+        let forgotten_topics_data = vec![topic.clone()].into();
+        let request = FetchRequest { replica_id, forgotten_topics_data, ..Default::default() };
+        let frame = frame::request_frame(&request, 12, 5, None).unwrap().into_bytes().split_off(4);
+        assert!(Some(10_000 * ENTRY_BYTES) <= world.apis.wide_bytes(&frame));
+        assert_eq!(Purpose::of(&frame), purpose);
+    }
+}
+
+#[test]
+fn an_election_reserves_memory_for_the_names_that_it_quotes_and_has_a_limit_of_its_own() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = start(&folder, "");
+    let election = |name_bytes, partitions| {
+        let (topic, partitions) = ("a".repeat(name_bytes).into(), (0..partitions).collect());
+        let topic_partitions = Some(vec![elect_leaders_request::TopicPartitions { topic, partitions }].into());
+        let request = ElectLeadersRequest { topic_partitions, ..Default::default() };
+        frame::request_frame(&request, 2, 5, None).unwrap().into_bytes().split_off(4)
+    };
+    for frame in [election(64, 4000), election(249, 4000)] {
+        let reserved = world.apis.wide_bytes(&frame).unwrap();
+        let peak = allocation_counter::measure(|| drop(send(&mut world, ApiKey::ElectLeaders, &frame))).bytes_max;
+        assert!(peak as usize <= reserved + reserved / 8, "it took {peak} bytes, and reserved {reserved}");
+    }
+    let errors = send(&mut world, ApiKey::ElectLeaders, &election(1, 250_000)).unwrap();
+    assert!(errors.iter().eq([(ErrorCode::PolicyViolation, 1)]));
+}
+
+#[test]
+fn resources_whose_keys_match_nothing_fill_a_description_too() {
+    let folder = tempfile::tempdir().unwrap();
+    let group = describe_configs_request::DescribeConfigsResource {
+        resource_type: 32,
+        resource_name: "readers".into(),
+        configuration_keys: Some(vec!["unknown".into()].into()),
+    };
+    let request = DescribeConfigsRequest { resources: vec![group; 8200].into(), ..Default::default() };
+    let frame = frame::request_frame(&request, 4, 5, None).unwrap().into_bytes();
+    let errors = send(&mut start(&folder, ""), ApiKey::DescribeConfigs, &frame[4..]).unwrap();
+    assert!(errors.iter().any(|count| count == (ErrorCode::PolicyViolation, 8)), "{errors:?}");
 }
 
 #[test]

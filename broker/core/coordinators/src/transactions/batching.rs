@@ -14,7 +14,7 @@ use ottla_wire::{ErrorCode, Message};
 
 use super::COMMIT_TIMEOUT;
 
-/// The number of partitions at which a batch is closed. Its receiver can then decode it within the budget of any request.
+/// The number of partitions at which a batch is closed. Its receiver then rarely needs to reserve memory for it.
 const BATCH_PARTITIONS_MAX: usize = 1000;
 
 /// How long a batch waits for its response: longer than its receiver waits for a commit.

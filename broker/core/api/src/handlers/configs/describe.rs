@@ -24,6 +24,8 @@ const KIND_UNKNOWN: i8 = 0;
 /// as a group (which need not exist) or a repeated topic, takes a few bytes to request and thousands to describe. The
 /// limit is enough for 1,000 groups with documentation.
 const OTHER_BYTES_MAX: usize = 8 << 20;
+/// The least that such a resource counts, because it takes the same work however few of its keys are selected.
+const OTHER_BYTES_MIN: usize = 1 << 10;
 
 type Described<'a> = DescribeConfigsResourceResult<'a>;
 type Undescribed = (ErrorCode, String);
@@ -38,7 +40,10 @@ pub(crate) fn handle<'a>(
     let mut seen_topics = BTreeSet::new();
     let mut refused = 0;
     for resource in &request.resources {
-        let room = if is_new_topic(context, &resource, &mut seen_topics) { &mut topics_room } else { &mut others_room };
+        let (room, bytes_min) = match is_new_topic(context, &resource, &mut seen_topics) {
+            true => (&mut topics_room, 0),
+            false => (&mut others_room, OTHER_BYTES_MIN),
+        };
         let described = if *room == 0 {
             refused += 1;
             Err((ErrorCode::PolicyViolation, "The response is full. Describe fewer resources at a time.".to_owned()))
@@ -46,7 +51,7 @@ pub(crate) fn handle<'a>(
             describe_selected(context, request, &resource)
         };
         if let Ok(entries) = &described {
-            *room = room.saturating_sub(memory_of(entries));
+            *room = room.saturating_sub(memory_of(entries).max(bytes_min));
         }
         let (code, message, configs) = match described {
             // Kafka sends an empty message here, not null.
