@@ -4,7 +4,7 @@
 //! sees them, which allocates nothing. The shell reserves their memory, and a request that needs more than any request
 //! may take is refused. Handlers can therefore collect the arrays of a request freely.
 
-use ottla_config::memory::{FETCHED_PARTITION_BYTES, LIMIT};
+use ottla_config::memory::LIMIT;
 use ottla_wire::{
     AlterPartitionRequest, ApiKey, Budget, ElectLeadersRequest, EnvelopeRequest, Message, Reader, RequestHeader,
 };
@@ -13,7 +13,7 @@ use super::cost::consumed_partitions;
 use super::refusals;
 use crate::call::{Answer, Apis, Body, Close, Context, request_bytes_max};
 
-/// The memory of one entry in the costliest handlers, from its decoding to its part of the response.
+/// The memory of one entry in the costliest handlers except Fetch, from its decoding to its part of the response.
 pub const ENTRY_BYTES: usize = 512;
 
 /// A request with up to this many entries reserves no memory for them.
@@ -57,7 +57,8 @@ impl Apis {
     pub fn wide_bytes(&self, frame: &[u8]) -> Option<usize> {
         let is = |api: ApiKey| frame.starts_with(&api.key().to_be_bytes());
         let (usual_bytes_max, entry_bytes) = match is(ApiKey::Fetch) {
-            true => (USUAL_FETCH_BYTES_MAX, FETCHED_PARTITION_BYTES as usize),
+            // A fetch also keeps its entries in a session.
+            true => (USUAL_FETCH_BYTES_MAX, 2 * ENTRY_BYTES),
             false => (USUAL_ENTRIES_MAX, ENTRY_BYTES),
         };
         if frame.len() <= usual_bytes_max || is(ApiKey::Produce) {
