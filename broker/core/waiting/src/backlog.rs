@@ -4,7 +4,7 @@
 //! too slow for that, the batch is copied and counted here, so that retrying producers cannot exhaust memory while a
 //! disk hangs. Requests for the controller are always copied.
 //!
-//! All backlogs of a node share one budget. Each may hold as much as remains free, so one that is stuck leaves room for
+//! All backlogs of a node share one budget. Each may take as much as remains free, so one that is stuck leaves room for
 //! the others.
 
 use std::ops::Deref;
@@ -56,25 +56,25 @@ impl Backlog {
     }
 
     /// Copies bytes that must wait. Returns `None` if the backlog is full, in which case the client has to retry.
-    pub fn hold(&self, bytes: &[u8]) -> Option<Waiting> {
-        self.try_hold(bytes, 0).or_else(|| self.refuse())
+    pub fn copy(&self, bytes: &[u8]) -> Option<Waiting> {
+        self.try_copy(bytes, 0).or_else(|| self.refuse())
     }
 
-    /// Like [`Backlog::hold`], for a request that its connection waits for.
-    pub fn hold_request(&self, frame: &[u8]) -> Option<Waiting> {
+    /// Like [`Backlog::copy`], for a request that its connection waits for.
+    pub fn copy_request(&self, frame: &[u8]) -> Option<Waiting> {
         let exempt_bytes = if self.total.budget() == u64::MAX { SMALL_BYTES_MAX } else { TINY_BYTES_MAX };
-        self.try_hold(frame, exempt_bytes).or_else(|| self.refuse())
+        self.try_copy(frame, exempt_bytes).or_else(|| self.refuse())
     }
 
-    /// Like [`Backlog::hold`], for another node. A small request is never refused, so clients cannot shut out ISR changes.
-    pub fn hold_node_request(&self, frame: &[u8]) -> Option<Waiting> {
-        self.try_hold(frame, SMALL_BYTES_MAX).or_else(|| self.refuse())
+    /// Like [`Backlog::copy`], for another node. A small request is never refused, so clients cannot shut out ISR changes.
+    pub fn copy_node_request(&self, frame: &[u8]) -> Option<Waiting> {
+        self.try_copy(frame, SMALL_BYTES_MAX).or_else(|| self.refuse())
     }
 
-    /// Like [`Backlog::hold`], for a produced batch. It overflows the budget if its producer would not retry, or if the
+    /// Like [`Backlog::copy`], for a produced batch. It overflows the budget if its producer would not retry, or if the
     /// disk is only busy.
-    pub fn hold_batch(&self, batch: &[u8], is_retried: bool, now: Instant) -> Option<Waiting> {
-        self.try_hold(batch, 0).or_else(|| {
+    pub fn copy_batch(&self, batch: &[u8], is_retried: bool, now: Instant) -> Option<Waiting> {
+        self.try_copy(batch, 0).or_else(|| {
             let full_since = Instant { nanos: self.full_since.fetch_min(now.nanos, Ordering::Relaxed).min(now.nanos) };
             if is_retried && (self.total.budget() == u64::MAX || STALL <= now.since(full_since)) {
                 return self.refuse();
@@ -95,7 +95,7 @@ impl Backlog {
         0 < self.overflow.bytes()
     }
 
-    fn try_hold(&self, bytes: &[u8], exempt_bytes: usize) -> Option<Waiting> {
+    fn try_copy(&self, bytes: &[u8], exempt_bytes: usize) -> Option<Waiting> {
         // One piece of any size may wait, or a large one could never be served.
         let is_exempt = bytes.len() <= exempt_bytes || self.own.bytes() == 0;
         let own = self.own.charge(bytes.len() as u64);
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     fn fill(backlog: &Backlog, length: usize) -> Vec<Waiting> {
-        std::iter::from_fn(|| backlog.hold(&vec![0; length])).collect()
+        std::iter::from_fn(|| backlog.copy(&vec![0; length])).collect()
     }
 
     #[test]
@@ -140,7 +140,7 @@ mod tests {
         let backlog = Backlog::new(&Arc::default());
         assert_eq!(fill(&backlog, 100 << 20).len(), 2);
         assert_eq!(backlog.total.bytes(), 0);
-        assert!(backlog.hold(&vec![0; 300 << 20]).is_some(), "one batch may always wait");
+        assert!(backlog.copy(&vec![0; 300 << 20]).is_some(), "one batch may always wait");
     }
 
     #[test]
@@ -159,9 +159,9 @@ mod tests {
         let backlog = Backlog::new(&Arc::new(Usage::within(0)));
         let _full = fill(&backlog, 1);
         let frame = vec![0; SMALL_BYTES_MAX + 1];
-        assert!(backlog.hold_node_request(&frame).is_none());
-        assert!(backlog.hold_node_request(&frame[1..]).is_some());
-        assert!(backlog.hold_request(&frame[1..]).is_none());
-        assert!(backlog.hold_request(&frame[..TINY_BYTES_MAX]).is_some());
+        assert!(backlog.copy_node_request(&frame).is_none());
+        assert!(backlog.copy_node_request(&frame[1..]).is_some());
+        assert!(backlog.copy_request(&frame[1..]).is_none());
+        assert!(backlog.copy_request(&frame[..TINY_BYTES_MAX]).is_some());
     }
 }

@@ -21,7 +21,7 @@ const DEPOSED_GRACE: Duration = Duration::from_secs(1);
 /// `request.timeout.ms`. If an earlier attempt took effect, the client gets the result of the repeated one, such as
 /// TOPIC_ALREADY_EXISTS.
 pub(super) fn forward(apis: &Arc<Apis>, context: &Context<'_>, frame: &[u8], begin: usize) -> MaybeReady<Answer> {
-    let Some(frame) = apis.node.controller.backlog.hold_request(frame) else {
+    let Some(frame) = apis.node.controller.backlog.copy_request(frame) else {
         return MaybeReady::Now(Answer::Close(Close::Crowded));
     };
     let (this, late) = (Arc::clone(apis), OwnedContext::of(context));

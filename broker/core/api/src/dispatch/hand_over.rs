@@ -29,9 +29,9 @@ pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<
     }
     let backlog = &apis.node.controller.backlog;
     let held = if context.is_at_controller() {
-        backlog.hold_node_request(body.frame)
+        backlog.copy_node_request(body.frame)
     } else {
-        backlog.hold_request(body.frame)
+        backlog.copy_request(body.frame)
     };
     let Some(frame) = held else {
         return Ok(MaybeReady::Now(Answer::Close(Close::Crowded)));

@@ -33,7 +33,7 @@ pub(super) fn until_ruled(
     if !may_defer && !inquiry.has_open_questions() {
         return Handled { answer, overlap, weight, is_internal };
     }
-    let Some(frame) = apis.undecided.hold_request(body.frame) else {
+    let Some(frame) = apis.undecided.copy_request(body.frame) else {
         return MaybeReady::Now(Answer::Close(Close::Undecided)).into();
     };
     let (this, late) = (Arc::clone(apis), OwnedContext::of(&context));

@@ -22,7 +22,7 @@ pub(super) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>
     let Some(proposed) = proposed(context, Body::new(body.frame, begin))? else {
         return hand_over(apis, context, body);
     };
-    let Some(frame) = apis.node.controller.backlog.hold_request(body.frame) else {
+    let Some(frame) = apis.node.controller.backlog.copy_request(body.frame) else {
         return Ok(MaybeReady::Now(Answer::Close(Close::Crowded)));
     };
     let (this, late, checking) =

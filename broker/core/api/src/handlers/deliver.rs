@@ -29,7 +29,7 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &FetchReq
         return refuse(ErrorCode::BrokerIdNotRegistered);
     }
     if !request.audit_events.is_empty() {
-        let Some(events) = apis.undecided.hold_request(&request.audit_events) else {
+        let Some(events) = apis.undecided.copy_request(&request.audit_events) else {
             return refuse(ErrorCode::RequestTimedOut);
         };
         let node = Arc::clone(&apis.node);

@@ -138,7 +138,7 @@ impl Partition {
         copied: Copied<'_>,
         now: Now,
     ) -> Option<BoxFuture<bool>> {
-        let records = self.directory().health.fetched_backlog.hold(copied.records)?;
+        let records = self.directory().health.fetched_backlog.copy(copied.records)?;
         self.is_taking.store(true, Ordering::Release);
         let (this, later) = (Arc::clone(self), disks.clone());
         let copied = Copied { records: &[], ..copied };

@@ -85,7 +85,7 @@ impl Role {
 impl Partition {
     /// Copies a batch that must wait before it is appended. Returns `None` if too many bytes wait for the disk already.
     pub fn copy_to_backlog(&self, batch: &[u8], acks: Acks, now: Instant) -> Option<Waiting> {
-        self.directory().health.backlog.hold_batch(batch, acks != Acks::None, now)
+        self.directory().health.backlog.copy_batch(batch, acks != Acks::None, now)
     }
 
     /// Appends a batch of a local coordinator, if this node has led without interruption since `led_since`.
