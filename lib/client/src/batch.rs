@@ -24,7 +24,7 @@ use crate::error::ClientError;
 const TOPIC: i8 = ResourceType::Topic as i8;
 
 /// The topics in one DescribeConfigs. Each takes kilobytes, and a broker's memory limit bounds its responses.
-const DESCRIBED_MAX: usize = 500;
+pub(crate) const DESCRIBED_MAX: usize = 500;
 
 /// The result for each topic of a request, by topic name.
 pub type Answers<T> = BTreeMap<String, Result<T, ClientError>>;

@@ -99,8 +99,7 @@ impl Admin {
         Ok(found.filter_map(|(topic, mut values)| Some((topic, values.remove(key)?))).collect())
     }
 
-    /// Returns the values of some configuration keys for each topic, in one request. Topics that no longer exist are
-    /// omitted.
+    /// Returns the values of some configuration keys for each topic. Topics that no longer exist are omitted.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -109,23 +108,25 @@ impl Admin {
         topics: &[&str],
         keys: &[&str],
     ) -> Result<BTreeMap<String, BTreeMap<String, String>>, ClientError> {
-        let resources = topics.iter().map(|name| DescribeConfigsResource {
-            resource_type: ResourceType::Topic as i8,
-            resource_name: (*name).into(),
-            configuration_keys: Some(keys.iter().map(|key| Cow::from(*key)).collect()),
-        });
-        let request = DescribeConfigsRequest { resources: resources.collect(), ..Default::default() };
-        let answer = self.connection.call(&request).await?;
-        let response: DescribeConfigsResponse<'_> = answer.read()?;
         let mut values = BTreeMap::new();
-        for result in &response.results {
-            if ErrorCode::from(result.error_code) == ErrorCode::UnknownTopicOrPartition {
-                continue;
+        for some in topics.chunks(crate::batch::DESCRIBED_MAX) {
+            let resources = some.iter().map(|name| DescribeConfigsResource {
+                resource_type: ResourceType::Topic as i8,
+                resource_name: (*name).into(),
+                configuration_keys: Some(keys.iter().map(|key| Cow::from(*key)).collect()),
+            });
+            let request = DescribeConfigsRequest { resources: resources.collect(), ..Default::default() };
+            let answer = self.connection.call(&request).await?;
+            let response: DescribeConfigsResponse<'_> = answer.read()?;
+            for result in &response.results {
+                if ErrorCode::from(result.error_code) == ErrorCode::UnknownTopicOrPartition {
+                    continue;
+                }
+                check("DescribeConfigs", result.error_code, result.error_message.as_deref())?;
+                let found = result.configs.iter();
+                let found = found.filter_map(|config| Some((config.name.into_owned(), config.value?.into_owned())));
+                values.insert(result.resource_name.to_string(), found.collect());
             }
-            check("DescribeConfigs", result.error_code, result.error_message.as_deref())?;
-            let found = result.configs.iter();
-            let found = found.filter_map(|config| Some((config.name.into_owned(), config.value?.into_owned())));
-            values.insert(result.resource_name.to_string(), found.collect());
         }
         Ok(values)
     }

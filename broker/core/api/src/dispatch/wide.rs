@@ -133,5 +133,9 @@ fn entries(api: ApiKey, version: i16, mut body: Reader<'_>) -> Option<usize> {
         return Some(body.entries() + 4 * quoted.sum::<usize>() / ENTRY_BYTES);
     }
     refusals::walk(api, version, &mut body)?;
+    if api == ApiKey::BrokerRegistration {
+        // A broker cannot split the list of its replicas, and the response repeats none of them.
+        return Some(body.entries() * 32 / ENTRY_BYTES);
+    }
     Some(body.entries())
 }

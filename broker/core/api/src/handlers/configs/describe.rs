@@ -4,9 +4,9 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use ottla_config::describe;
 use ottla_config::explain::Source;
 use ottla_config::key::Kind;
-use ottla_config::{describe, memory};
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_vocabulary::{TopicId, TopicName};
 use ottla_wire::describe_configs_request::DescribeConfigsResource;
@@ -16,13 +16,13 @@ use ottla_wire::describe_configs_response::{
 use ottla_wire::{DescribeConfigsRequest, DescribeConfigsResponse, ErrorCode};
 
 use super::{check_right, is_own_id};
-use crate::call::{self, Apis, Context, Encoded, Failure, Operation, request_bytes_max};
+use crate::call::{self, Apis, Context, Encoded, Failure, Operation};
 
 /// Kafka's type code for an unknown key.
 const KIND_UNKNOWN: i8 = 0;
-/// The memory limit for a response, not counting the first description of each existing topic. Any other resource, such
-/// as a group (which need not exist) or a repeated topic, takes a few bytes to request and thousands to describe. The
-/// limit is enough for 1,000 groups with documentation.
+/// The memory limit for a response, not counting the first description of each existing topic, since the cluster's size
+/// bounds those. Any other resource, such as a group (which need not exist) or a repeated topic, takes a few bytes to
+/// request and thousands to describe. The limit is enough for 1,000 groups with documentation.
 const OTHER_BYTES_MAX: usize = 8 << 20;
 /// The least that such a resource counts, because it takes the same work however few of its keys are selected.
 const OTHER_BYTES_MIN: usize = 1 << 10;
@@ -36,22 +36,19 @@ pub(crate) fn handle<'a>(
     request: &DescribeConfigsRequest<'a>,
 ) -> Result<Encoded, Failure> {
     let mut results = Vec::new();
-    let (mut topics_room, mut others_room) = (request_bytes_max(context.view.config), OTHER_BYTES_MAX);
+    let mut room = OTHER_BYTES_MAX;
     let mut seen_topics = BTreeSet::new();
     let mut refused = 0;
     for resource in &request.resources {
-        let (room, bytes_min) = match is_new_topic(context, &resource, &mut seen_topics) {
-            true => (&mut topics_room, 0),
-            false => (&mut others_room, OTHER_BYTES_MIN),
-        };
-        let described = if *room == 0 {
+        let is_counted = !is_new_topic(context, &resource, &mut seen_topics);
+        let described = if is_counted && room == 0 {
             refused += 1;
             Err((ErrorCode::PolicyViolation, "The response is full. Describe fewer resources at a time.".to_owned()))
         } else {
             describe_selected(context, request, &resource)
         };
-        if let Ok(entries) = &described {
-            *room = room.saturating_sub(memory_of(entries).max(bytes_min));
+        if is_counted && let Ok(entries) = &described {
+            room = room.saturating_sub(memory_of(entries).max(OTHER_BYTES_MIN));
         }
         let (code, message, configs) = match described {
             // Kafka sends an empty message here, not null.
@@ -67,8 +64,7 @@ pub(crate) fn handle<'a>(
         });
     }
     if 0 < refused {
-        let advice = if topics_room == 0 { format!("; raise {}", memory::LIMIT) } else { String::new() };
-        apis.log_refusal(context, &format!("its response has no room for {refused} of its resources{advice}"));
+        apis.log_refusal(context, &format!("its response has no room for {refused} of its resources"));
     }
     let throttle_time_ms = context.head.throttle();
     let answer = DescribeConfigsResponse { throttle_time_ms, results: results.into() };
