@@ -124,7 +124,7 @@ impl Partition {
             Source::Broker { acks, led_since, verification } => (acks, led_since, verification),
         };
         let settings = self.settings.load();
-        let written = self.log.with(|slot| {
+        let tried = self.log.with(|slot| {
             let status = self.status();
             let role = status.role;
             if !role.is_leader || led_since.is_some_and(|since| since != role.led_since) {
@@ -175,8 +175,7 @@ impl Partition {
             let (is_due, woken) = self.show(state);
             Ok((appended, is_due || state.log.needs_write_back(), woken))
         });
-        let (appended, needs_sync, woken) =
-            written.map_err(|refusal| self.doubt_gap(refusal, &batch.header, source, now))?;
+        let (appended, needs_sync, woken) = tried.map_err(|error| self.doubt_gap(error, &batch.header, source, now))?;
         drop(woken);
         if needs_sync {
             self.queue_sync(disks);

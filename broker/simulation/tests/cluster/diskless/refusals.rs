@@ -108,7 +108,7 @@ fn properties(reason: Reason) -> &'static str {
 }
 
 /// Sends a batch that is refused for a reason. Returns `None` if that reason does not apply to the way.
-// A table
+// A table of cases.
 fn provoke(way: &mut Way, reason: Reason) -> Option<Outcome> {
     let (plain, large) = (batch("a"), batch(&"x".repeat(200_000)));
     let of_producer = |epoch, sequence| {

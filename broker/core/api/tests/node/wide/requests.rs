@@ -84,6 +84,7 @@ fn fill<T: Default, U>(array: &mut Array<'_, T>, from: impl IntoIterator<Item = 
 }
 
 /// Passes each request to `check`, with the versions that can encode it.
+// A table of requests.
 pub(super) fn each(width: &Width, mut check: impl FnMut(ApiKey, RangeInclusive<i16>, Encode<'_>)) {
     fn key<'a, M: Message<'a>>(_: &M) -> ApiKey {
         ApiKey::from_key(M::KEY).unwrap()
