@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// Why a user needs memory. When it is short, the needs are refused in this order.
+/// The reason why a user needs memory. When memory is short, the needs are refused in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
     /// Something new, from the last quarter of a budget whose other three are open to everybody.
@@ -41,7 +41,7 @@ impl Need {
     }
 }
 
-/// How much each user has of one resource, such as bytes or slots. It is for state under a single lock.
+/// Each user's amount of one resource, such as bytes or slots, for state that a single lock guards.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tally<User> {
     by_user: BTreeMap<User, usize>,

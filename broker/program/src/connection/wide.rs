@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 use crate::frames::STARVATION_MAX;
 use crate::memory::{Budget, Caller, Lane, Share};
 
-/// How long a waiting request may keep the overdraft if others wait for memory. It is less than those can wait.
+/// How long a waiting request may keep the overdraft while others wait for memory. They give up after twice this time.
 const OVERDRAFT_MAX: Duration = Duration::from_secs(15);
 
 /// Waits for the memory of a request's entries. The wait is short, because the frame keeps memory that producers need.

@@ -25,7 +25,7 @@ const USUAL_FETCH_BYTES_MAX: usize = 16 * USUAL_ENTRIES_MAX;
 /// The length of a topic name that an entry has room to quote.
 const QUOTED_BYTES_MAX: usize = 64;
 
-/// What a wide request claims to be for. It decides which other requests it may wait for.
+/// The claimed purpose of a wide request, which selects the budget that the request waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
     /// Replication, or the end of a transaction. The requests of clients wait for these.
