@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 
 use super::binaries::Binary;
 use crate::{build, packages, place};
@@ -17,7 +17,7 @@ use crate::{build, packages, place};
 /// The path of this program. It is read only once, because a build may replace the file.
 static XTASK: LazyLock<PathBuf> = LazyLock::new(|| std::env::current_exe().expect("Linux knows a process's program"));
 
-/// Ends a test binary that hangs, with exit status 124. The slowest takes a few minutes.
+/// Ends a test binary that hangs, with the exit status [`TIMED_OUT`]. The slowest takes a few minutes.
 /// BusyBox's `timeout` always runs its command in the foreground, and lacks the option.
 static WITH_TIME_LIMIT: LazyLock<&[&str]> = LazyLock::new(|| {
     if packages::succeeds("timeout --foreground 1m true") {
@@ -26,6 +26,11 @@ static WITH_TIME_LIMIT: LazyLock<&[&str]> = LazyLock::new(|| {
         &["timeout", "1200"]
     }
 });
+
+const TIMED_OUT: i32 = 124;
+
+/// The variable by which the processes of a job are found. A process group would keep Ctrl-C from reaching them.
+const LOG_VARIABLE: &str = "OTTLA_TEST_LOG";
 
 /// The duration of a clock tick in `/proc`.
 pub const TICK: Duration = Duration::from_millis(10);
@@ -107,7 +112,7 @@ impl Job {
         let file = File::create(&log).with_context(|| format!("create {}", log.display()))?;
         let mut command = self.command()?;
         command.stdout(file.try_clone().context("share the log")?).stderr(file);
-        let child = command.spawn().with_context(|| format!("start {}", self.name))?;
+        let child = command.env(LOG_VARIABLE, &log).spawn().with_context(|| format!("start {}", self.name))?;
         Ok(Running { child, log, began: Instant::now() })
     }
 
@@ -138,8 +143,25 @@ impl Running {
         waitid(id, WaitIdOptions::EXITED | WaitIdOptions::NOWAIT).context("wait for the process")?;
         let cpu = cpu_time(self.child.id()).unwrap_or_default();
         let status = self.child.wait().context("reap the process")?;
+        if status.code() == Some(TIMED_OUT) {
+            self.kill_orphans()?;
+        }
         let output = fs::read(&self.log).with_context(|| format!("read {}", self.log.display()))?;
         Ok(Finished { status, output: String::from_utf8_lossy(&output).into_owned(), wall: self.began.elapsed(), cpu })
+    }
+
+    /// Kills the brokers and other servers that a killed test has left, which would slow down all later tests.
+    fn kill_orphans(&self) -> Result<()> {
+        let mark = [LOG_VARIABLE.as_bytes(), b"=", self.log.as_os_str().as_encoded_bytes()].concat();
+        for entry in fs::read_dir("/proc").context("list the processes")?.flatten() {
+            let id = entry.file_name().to_str().and_then(|name| Pid::from_raw(name.parse().ok()?));
+            let (Some(id), Ok(variables)) = (id, fs::read(entry.path().join("environ"))) else { continue };
+            if variables.split(|&byte| byte == 0).any(|variable| variable == mark) {
+                // It may have ended meanwhile.
+                let _ = kill_process(id, Signal::KILL);
+            }
+        }
+        Ok(())
     }
 }
 
@@ -168,5 +190,18 @@ mod tests {
         job.arguments.push("echo one; echo two >&2; exit 3".to_owned());
         let finished = job.start().unwrap().wait().unwrap();
         assert_eq!((finished.status.code(), finished.output.as_str()), (Some(3), "one\ntwo\n"));
+    }
+
+    #[test]
+    fn a_job_that_times_out_leaves_no_process() {
+        let mut job = Job::in_checkout("a hanging", "sh".into(), &["-c"]);
+        job.arguments.push(format!("{{ while :; do sleep 1; done; }} & echo $!; exit {TIMED_OUT}"));
+        let orphan = job.start().unwrap().wait().unwrap().output;
+        let deadline = Instant::now() + Duration::from_secs(10);
+        // The command line of a process that nobody has reaped yet is empty.
+        while fs::read(format!("/proc/{}/cmdline", orphan.trim())).is_ok_and(|line| !line.is_empty()) {
+            assert!(Instant::now() < deadline, "process {orphan} still runs");
+            std::thread::yield_now();
+        }
     }
 }

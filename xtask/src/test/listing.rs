@@ -1,7 +1,7 @@
 //! Lists the tests of a binary that belong to a tier.
 //!
-//! A test that is marked `#[ignore = "needs java, openssl"]` belongs to one. The mark only keeps plain `cargo test` from running it.
-//! Tests that are ignored for another reason are measurements, or part of a long run.
+//! A test that is marked `#[ignore = "needs java, openssl"]` or `#[ignore = "in the full tier"]` belongs to one. The mark only
+//! keeps plain `cargo test` from running it. Tests that are ignored for another reason are measurements, or part of a long run.
 
 use std::process::Command;
 
@@ -41,10 +41,13 @@ fn names(list: &str) -> impl Iterator<Item = &str> {
     list.lines().filter_map(|line| line.strip_suffix(": test"))
 }
 
-/// Finds the reason of an ignored test in the output of its binary. Returns `None` if that is not a list of needs.
+/// Finds the reason of an ignored test in the output of its binary. Returns `None` if it belongs to no tier.
 fn marked_needs(name: &str, output: &str) -> Result<Option<Vec<Need>>> {
     let line = output.lines().find(|line| line.starts_with(&format!("test {name} ")));
     let (_, reason) = line.and_then(|line| line.split_once("ignored, ")).context("`#[ignore]` must give a reason")?;
+    if reason == "in the full tier" {
+        return Ok(Some(Vec::new()));
+    }
     reason.strip_prefix("needs ").map(|needs| needs.split(", ").map(Need::named).collect()).transpose()
 }
 
@@ -63,9 +66,10 @@ mod tests {
     }
 
     #[test]
-    fn only_a_reason_that_is_not_a_need_takes_a_test_out_of_the_tiers() {
+    fn only_a_reason_that_names_no_need_or_tier_takes_a_test_out_of_the_tiers() {
         let needs = |reason: &str| marked_needs("a", &format!("test ab ... ignored, x\ntest a ... ignored{reason}\n"));
         assert_eq!(needs(", needs java, api-server").unwrap(), Some(vec![Need::Java, Need::ApiServer]));
+        assert_eq!(needs(", in the full tier").unwrap(), Some(vec![]));
         assert_eq!(needs(", a measurement").unwrap(), None);
         needs(", needs jav").unwrap_err();
         needs("").unwrap_err();

@@ -38,6 +38,7 @@ fn old_snapshots_that_return_after_a_power_loss_do_not_stop_the_quorum() {
 }
 
 #[test]
+#[ignore = "in the full tier"]
 fn a_skipped_replay_is_found() {
     let found = (0..50).find(|seed| run_journaled(*seed, Some(Mutant::JournalsNotReplayed)).is_err());
     let seed = found.expect("a seed finds it");

@@ -53,6 +53,7 @@ fn a_seed_is_deterministic() {
 }
 
 #[test]
+#[ignore = "in the full tier"]
 fn every_planted_bug_is_found_and_nothing_without_it() {
     for (mutant, first) in
         [(Mutant::MarkersDropped, 3), (Mutant::RemovalsUnreported, 18), (Mutant::EarlierBatchesForgotten, 53)]

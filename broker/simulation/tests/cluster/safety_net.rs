@@ -23,6 +23,7 @@ fn the_trash_and_the_trail_agree_with_the_model_and_meet_every_feature() {
 }
 
 #[test]
+#[ignore = "in the full tier"]
 fn every_planted_bug_is_found_and_nothing_without_it() {
     for (mutant, symptom) in [
         (Mutant::TrashAbortsUnreported, "only the copy shows"),
