@@ -454,9 +454,6 @@ fn a_bomb_of_each_codec_is_refused_in_bounded_memory() {
 
 #[test]
 fn a_short_request_that_names_one_thing_thousands_of_times_makes_no_large_answer() {
-    fn frame<'a, M: Message<'a>>(request: &M, version: i16) -> Vec<u8> {
-        request_frame(request, version, 5, Some("somebody")).unwrap().into_bytes()
-    }
     let named = Some("__consumer_offsets".into());
     let named = metadata_request::MetadataRequestTopic { name: named, ..Default::default() };
     let metadata = MetadataRequest { topics: Some(vec![named; 6500].into()), ..Default::default() };
@@ -469,14 +466,15 @@ fn a_short_request_that_names_one_thing_thousands_of_times_makes_no_large_answer
         let resources = resources.into();
         DescribeConfigsRequest { resources, include_synonyms: true, include_documentation: true }
     };
-    let broker_again = frame(&describe((0..10_000).map(|_| resource(4, "1".into())).collect()), 4);
+    let broker_again = describe((0..10_000).map(|_| resource(4, "1".into())).collect());
     let honest =
         create_topics_request::CreatableTopic { num_partitions: 1, replication_factor: 1, ..Default::default() };
     let topic = |name: i32| create_topics_request::CreatableTopic { name: name.to_string().into(), ..honest.clone() };
     let topics = (0..10_000).map(topic).collect();
     let create = CreateTopicsRequest { topics, timeout_ms: 20_000, validate_only: true };
-    let groups_of_nobody = frame(&describe((0..10_000).map(|place| resource(32, place.to_string())).collect()), 4);
-    assert!(broker_again.len() < 70_000 && groups_of_nobody.len() < 100_000, "they are short");
+    let groups_of_nobody = describe((0..10_000).map(|place| resource(32, place.to_string())).collect());
+    let bytes = |request| request_frame(request, 4, 5, None).unwrap().into_bytes().len();
+    assert!(bytes(&broker_again) < 70_000 && bytes(&groups_of_nobody) < 100_000, "they are short");
     Stage::survives(|broker| {
         let mut peer = Peer::connect(&broker.bootstrap).unwrap();
         wait_until(|| {
@@ -490,10 +488,15 @@ fn a_short_request_that_names_one_thing_thousands_of_times_makes_no_large_answer
             let answer = peer.ask(&create, 7).unwrap();
             assert_eq!(peer.read::<CreateTopicsResponse<'_>>(&answer).topics.len(), 10_000);
             for endless in [&broker_again, &groups_of_nobody] {
-                let lines = lines_with(&broker.process.output(), "DescribeConfigs").lines().count();
-                assert_eq!(is_closed_after(&broker.bootstrap, endless), b"");
-                wait_until(|| lines_with(&broker.process.output(), "DescribeConfigs").lines().count() > lines);
+                let answer = peer.ask(endless, 4).unwrap();
+                let answer: DescribeConfigsResponse<'_> = peer.read(&answer);
+                let codes: Vec<_> = answer.results.iter().map(|result| ErrorCode::from(result.error_code)).collect();
+                assert_eq!(
+                    (codes.len(), codes[0], codes[9_999]),
+                    (10_000, ErrorCode::None, ErrorCode::PolicyViolation)
+                );
             }
         }
+        says_more(broker, "its response has no room");
     });
 }
