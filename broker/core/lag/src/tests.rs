@@ -140,7 +140,7 @@ fn first(report: &Report) -> PartitionLag {
 #[track_caller]
 fn assert_near(found: Option<u64>, expected: i64) {
     let found = found.unwrap() as i64;
-    assert!((found - expected).abs() <= expected / 5 + 25, "{found} s instead of {expected} s");
+    assert!((found - expected).abs() <= expected / 5 + 20, "{found} s instead of {expected} s");
 }
 
 #[test]
