@@ -22,18 +22,3 @@ pub fn setting(entries: &[String], process: Process) -> String {
     // The reporter splits the joined list at every comma.
     entries.iter().flat_map(|entry| entry.split(',')).map(replace).collect::<Vec<_>>().join(",")
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_entries_with_lookaround_are_replaced_by_names() {
-        let of_bridge = |entry: &str| setting(&["a.*".to_owned(), entry.to_owned()], Process::Bridge);
-        let commits = "kafka_consumer_consumer_coordinator_metrics_commit";
-        assert_eq!(of_bridge("(?!.*latency).*_commit.*"), format!("a.*,{commits}"));
-        assert_eq!(of_bridge("b, (?=x)y"), "a.*,b,none");
-        assert_eq!(of_bridge(".*_commit.*"), "a.*,.*_commit.*");
-        assert_eq!(of_bridge("b["), "a.*,b[");
-    }
-}

@@ -371,6 +371,3 @@ fn is_restored(secret: &Object) -> bool {
 fn refusal(reason: Reason, message: String) -> Finding {
     Finding { subject: Subject::Access, reason, message }
 }
-
-#[cfg(test)]
-mod tests;

@@ -36,6 +36,7 @@ pub(crate) use node::nodes;
 pub use node::{Liveness, NodeState, WantedNode, WantedVolume};
 pub(crate) use pod::fingerprint as template_fingerprint;
 pub(crate) use pod::{cluster_id_of, configuration_hash, volumes_of};
+pub use properties::write_properties;
 pub(crate) use properties::{advertised_by, of_node as properties_of_node};
 pub(crate) use rack::awaited as awaited_rack;
 pub(crate) use secret::{authority, console_secret, operator_certificates, pool_certificates, retained_authorities};

@@ -122,13 +122,3 @@ impl Default for Settings {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_image_is_the_one_that_a_release_is_built_with() {
-        assert_eq!(Settings::default().image, format!("localhost/ottla/broker:{}", env!("CARGO_PKG_VERSION")));
-    }
-}

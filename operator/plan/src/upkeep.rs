@@ -203,22 +203,3 @@ pub(crate) fn entry(upkeep: &Upkeep, key: &str, world: &World) -> Option<Value> 
     let config = config.filter(|config| config.is_owned_by(&upkeep.owner.uid))?;
     serde_json::from_str(config.entry(key)?).ok()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn one_broker_is_a_loss_and_a_rack_or_a_fifth_of_the_brokers_is_an_outage() {
-        // One letter for each broker: its rack, in upper case if it is absent.
-        let of = |brokers: &str| {
-            let racks = brokers.to_lowercase();
-            let each = brokers.char_indices().map(|(at, letter)| (Some(&racks[at..=at]), letter.is_uppercase()));
-            outage(each)
-        };
-        assert_eq!(of("Abc"), None);
-        assert_eq!(of("AaaBbbcccc"), None);
-        assert_eq!(of("AaaBbbccc").unwrap(), "2 of 9 brokers are down");
-        assert_eq!(of("AAbbbbcccc").unwrap(), "all brokers of rack a are down");
-    }
-}

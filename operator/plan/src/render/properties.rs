@@ -246,7 +246,7 @@ fn address(cluster: &Cluster, pod: &str, port: u16) -> String {
 }
 
 /// Writes the format that Java's `Properties` reads.
-fn write_properties(entries: &BTreeMap<String, String>) -> String {
+pub fn write_properties(entries: &BTreeMap<String, String>) -> String {
     let mut text = String::new();
     for (key, value) in entries {
         escape(key, true, &mut text);
@@ -283,30 +283,5 @@ fn escape(part: &str, is_key: bool, text: &mut String) {
                 }
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_written_is_read_back() {
-        let entries = BTreeMap::from(
-            [
-                ("a.b", "1"),
-                ("k:e=y #", " lead"),
-                ("#c", "back\\slash\nline\ttab"),
-                ("ü", "snow☃ and 🦀"),
-                ("empty", ""),
-            ]
-            .map(|(key, value)| (key.to_owned(), value.to_owned())),
-        );
-        let text = write_properties(&entries);
-        assert!(text.is_ascii());
-        let read = Properties::parse(&text).unwrap();
-        let read: BTreeMap<String, String> =
-            read.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-        assert_eq!(read, entries);
     }
 }

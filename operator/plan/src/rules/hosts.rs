@@ -61,7 +61,7 @@ pub(crate) fn of_machine(machine: &str, keys: &[&str], inquiry: &Inquiry<'_>) ->
 }
 
 /// Returns the address of the type that an annotation names, or else the first available one.
-fn choose(annotation: &str, addresses: &BTreeMap<String, String>) -> Option<String> {
+pub fn choose(annotation: &str, addresses: &BTreeMap<String, String>) -> Option<String> {
     let preferred = annotation.strip_prefix(names::MACHINE_ADDRESS).unwrap_or_default().trim_start_matches('-');
     let own = TYPES.iter().find(|kind| kind.eq_ignore_ascii_case(preferred));
     own.into_iter().chain(&TYPES).find_map(|kind| addresses.get(*kind)).cloned()
@@ -86,25 +86,4 @@ pub(crate) fn is_awaited(nodes: &Nodes, listeners: &Listeners, world: &World) ->
 pub(crate) fn known(cluster: &str, listener: &Listener, world: &World) -> BTreeSet<String> {
     let pods = world.pods_of(cluster);
     pods.filter_map(|(_, pod)| of_pod(listener, pod).map(str::to_owned)).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn without_a_preference_the_most_widely_reachable_address_is_advertised() {
-        let mut addresses = BTreeMap::new();
-        assert_eq!(choose(names::MACHINE_ADDRESS, &addresses), None);
-        for (kind, address) in [
-            ("Hostname", "machine"),
-            ("InternalIP", "10.0.0.1"),
-            ("InternalDNS", "machine.internal"),
-            ("ExternalIP", "192.0.2.1"),
-            ("ExternalDNS", "machine.example.com"),
-        ] {
-            addresses.insert(kind.to_owned(), address.to_owned());
-            assert_eq!(choose(names::MACHINE_ADDRESS, &addresses).as_deref(), Some(address));
-        }
-    }
 }

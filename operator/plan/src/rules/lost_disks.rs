@@ -166,26 +166,3 @@ fn replace(loss: &Loss<'_>) -> Vec<Action> {
     let (pod, uid) = (loss.node.pod.clone(), loss.pod.uid().to_owned());
     deletions.chain([Action::RestartPod { pod, uid, reasons: vec![RestartReason::VolumeLost] }]).collect()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn only_a_volume_that_one_machine_can_mount_is_tied_to_it() {
-        let term =
-            |list: &str, key: &str, values: &[&str]| json!({list: [{"key": key, "operator": "In", "values": values}]});
-        let tied = |terms: &[Value]| {
-            let volume = json!({"spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}});
-            machine_of(&volume).map(|found| format!("{}={}", found.label.unwrap_or("name"), found.value))
-        };
-        let host = term("matchExpressions", "kubernetes.io/hostname", &["a"]);
-        assert_eq!(tied(std::slice::from_ref(&host)).unwrap(), "kubernetes.io/hostname=a");
-        assert_eq!(tied(&[term("matchFields", "metadata.name", &["a"])]).unwrap(), "name=a");
-        assert_eq!(tied(&[term("matchExpressions", "topology.kubernetes.io/zone", &["a"])]), None);
-        assert_eq!(tied(&[term("matchExpressions", "kubernetes.io/hostname", &["a", "b"])]), None);
-        assert_eq!(tied(&[host.clone(), host]), None);
-        assert_eq!(machine_of(&json!({"spec": {}})), None);
-    }
-}

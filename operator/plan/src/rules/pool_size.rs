@@ -35,23 +35,10 @@ pub(crate) fn inspect(pass: &Pass<'_>, cluster: &Cluster, objects: &[Object], fi
 }
 
 /// Returns the total size of an object's values as the API server counts it: for a Secret, after decoding base64.
-fn data_bytes(object: &Object) -> usize {
+pub fn data_bytes(object: &Object) -> usize {
     let values = object.body["data"].as_object().into_iter().flatten().filter_map(|(_, value)| value.as_str());
     match object.key.kind {
         ObjectKind::Secret => values.map(|text| text.trim_end_matches('=').len() * 3 / 4).sum(),
         _ => values.map(str::len).sum(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn the_values_of_a_secret_count_as_decoded() {
-        let body = json!({"data": {"one": "YQ==", "two": "YWI=", "three": "YWJj"}});
-        let bytes = |kind: ObjectKind| data_bytes(&Object { key: kind.named("a"), body: body.clone() });
-        assert_eq!([ObjectKind::Secret, ObjectKind::ConfigMap].map(bytes), [6, 12]);
     }
 }

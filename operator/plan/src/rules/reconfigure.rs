@@ -49,7 +49,7 @@ struct Changes {
 }
 
 /// Returns whether a change of this key needs no restart, because brokers apply it dynamically or ignore it.
-pub(crate) fn is_without_restart(key: &str) -> bool {
+pub fn is_without_restart(key: &str) -> bool {
     // The keys of the authorizer, tiered storage and listeners' zones are read at startup. They are not in the key table.
     !ottla_config::broker::authorization::is_known(key)
         && !providers::is_declaration(key)

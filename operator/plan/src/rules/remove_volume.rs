@@ -8,7 +8,7 @@
 //! Each plan derives the next step from the brokers and Kubernetes. The volume cannot be added again while any pod
 //! still has it.
 
-mod moves;
+pub mod moves;
 
 use std::collections::BTreeSet;
 

@@ -82,37 +82,3 @@ impl PartialEq for KeyPattern {
 }
 
 impl Eq for KeyPattern {}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn patterns_match_whole_keys_and_invalid_ones_are_rejected() {
-        let pattern = KeyPattern::read("team/.*|tier").unwrap().unwrap();
-        assert!(pattern.matches("team/a") && pattern.matches("tier") && !pattern.matches("my-tier"));
-        assert!(OF_STRIMZI.iter().all(|text| matches!(KeyPattern::read(text), Ok(None))));
-        assert!(["(", "a)|(b", "(?!a))|(b", r"(a)\2", r"a\h"].iter().all(|text| KeyPattern::read(text).is_err()));
-    }
-
-    #[test]
-    fn patterns_have_lookaround_and_backreferences() {
-        let long = "a".repeat(244);
-        for (pattern, matched, other) in [
-            ("^(?!keep-).*", "logs", "keep-logs"),
-            (r"(?i)(?!KEEP\b)[\w-]+", "keeper", "keep-logs"),
-            (".*(?<!-keep|-old)", &format!("{long}-logs"), &format!("{long}-keep")),
-            ("((?!keep).)*", &format!("{long}-logs"), &format!("{long}-keep")),
-            (r"(\w+)\.\1", "eu.eu", "eu.eu2"),
-        ] {
-            let parsed = KeyPattern::new(pattern).unwrap();
-            assert_eq!((parsed.matches(matched), parsed.matches(other)), (true, false), "{pattern}");
-        }
-    }
-
-    #[test]
-    fn a_name_that_would_take_exponential_time_is_left_alone() {
-        let pattern = KeyPattern::new(r"(a|aa)+\1b").unwrap();
-        assert!(!pattern.matches("aaaaacb") && pattern.matches(&format!("{}cb", "a".repeat(200))));
-    }
-}

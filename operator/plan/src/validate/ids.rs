@@ -187,7 +187,7 @@ fn claimed(cluster: &str, (name, claim): (&str, Claim<'_>)) -> Option<(String, i
 }
 
 /// Returns the pods of a StatefulSet, including the detached ones, with their ordinals as default node ids.
-pub(crate) fn made((name, set): (&str, StatefulSet<'_>)) -> Vec<(String, i32)> {
+pub fn made((name, set): (&str, StatefulSet<'_>)) -> Vec<(String, i32)> {
     let start = whole(&set.body()["spec"]["ordinals"]["start"]).unwrap_or(0);
     let count = whole(&set.body()["spec"]["replicas"]).unwrap_or(0);
     let ordinals = (start..start.saturating_add(count)).chain(detached::ordinals(set)).take(IDS_MAX);
@@ -261,18 +261,4 @@ pub(super) fn ranges(text: &str) -> Option<Vec<[i32; 2]>> {
         Some([number(from)?, number(to)?])
     };
     inner.split(',').filter(|_| !inner.is_empty()).take(IDS_MAX).map(range).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn a_huge_stateful_set_neither_fills_memory_nor_overflows() {
-        for (start, expected) in [(7, IDS_MAX), (i32::MAX - 2, 2)] {
-            let set = json!({"spec": {"ordinals": {"start": start}, "replicas": i32::MAX}});
-            assert_eq!(made(("pool", StatefulSet::of(&set))).len(), expected);
-        }
-    }
 }

@@ -6,7 +6,7 @@
 mod authentication;
 mod exposure;
 mod oauth;
-mod port_template;
+pub mod port_template;
 mod secrets;
 mod shared_address;
 

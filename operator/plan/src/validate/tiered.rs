@@ -20,7 +20,8 @@ const SECRETS: [&str; 6] = [
     "azure.connection.string",
 ];
 
-pub(super) fn read(place: &Place<'_>, config: &mut BTreeMap<String, String>, findings: &mut Findings) {
+/// Adds the settings of the section to `config`, and reports those that brokers would refuse or ignore.
+pub fn read(place: &Place<'_>, config: &mut BTreeMap<String, String>, findings: &mut Findings) {
     if !place.is_present() {
         return;
     }
@@ -75,34 +76,4 @@ pub(super) fn read(place: &Place<'_>, config: &mut BTreeMap<String, String>, fin
         );
     }
     config.insert("remote.log.storage.system.enable".to_owned(), "true".to_owned());
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_model::document::Document;
-    use serde_json::json;
-
-    use super::*;
-    use crate::rules::reconfigure::is_without_restart;
-
-    #[test]
-    fn the_settings_of_the_plug_in_reach_the_brokers_by_a_restart() {
-        let translate = |more: &str| {
-            let settings = json!({"storage.backend.class": "io.aiven.kafka.tieredstorage.storage.s3.S3Storage", "storage.s3.bucket.name": "old", more: true});
-            let spec = json!({"type": "custom", "remoteStorageManager": {"className": PLUGIN, "config": settings}});
-            let (mut config, mut findings) = (BTreeMap::new(), Findings::default());
-            read(&Document::new("tieredStorage", &spec).place(), &mut config, &mut findings);
-            (config, format!("{findings:?}"))
-        };
-        let (config, findings) = translate("compression.enabled");
-        assert_eq!(config["rsm.config.storage.s3.bucket.name"], "old");
-        assert_eq!(config["remote.log.storage.system.enable"], "true");
-        assert!(!config.keys().any(|key| is_without_restart(key)));
-        assert!(findings.contains("compression.enabled") && !findings.contains("refused"), "{findings}");
-        assert!(translate("storage.aws.secret.access.key").1.contains("is copied into a ConfigMap"));
-        let (config, findings) = translate("parcels.bucket.name");
-        assert!(config.contains_key(PARCELS_BUCKET) && !findings.contains("parcels"), "{findings}");
-        let (_, findings) = translate("encryption.enabled");
-        assert!(findings.contains("is refused by brokers: rsm.config.encryption.enabled"), "{findings}");
-    }
 }

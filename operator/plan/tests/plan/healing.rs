@@ -1,5 +1,7 @@
 //! Lost volumes are replaced without a person, but never too early, during an outage, or at the cost of the only copy.
 
+mod evidence;
+
 use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::names::MANUAL_ROLLING_UPDATE;
 use ottla_model::{Object, ObjectKind};

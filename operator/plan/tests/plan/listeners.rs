@@ -1,5 +1,6 @@
 //! Client listeners: how they are secured, and what happens if a certificate or CA is unavailable.
 
+mod advertised;
 mod services;
 
 use ottla_crds::raw::Kafka;

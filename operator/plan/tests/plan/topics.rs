@@ -1,6 +1,7 @@
 //! KafkaTopics against in-memory topics: the commands sent to brokers, and the final status.
 
 mod omitted;
+mod replicas;
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,8 @@
 //! Removing volumes: they are drained first, even if the operator is interrupted or the user reverts the change. The
 //! simulated namespace panics if a pod starts without a volume that holds one of its replicas.
 
+mod moves;
+
 use ottla_crds::raw::{Kafka, KafkaNodePool};
 use ottla_model::ObjectKind;
 use ottla_model::view::Pod;

@@ -6,7 +6,7 @@ use ottla_vocabulary::NodeId;
 const NODE_ID: &str = "{nodeId}";
 
 /// Evaluates a template for a broker, or returns what is wrong with it.
-pub(super) fn port(template: &str, node: NodeId) -> Result<u16, String> {
+pub fn port(template: &str, node: NodeId) -> Result<u16, String> {
     let text = template.replace(NODE_ID, &format!(" {node} "));
     let mut rest = Reader(text.as_bytes());
     let number = rest.sum().filter(|_| rest.peek().is_none());
@@ -64,34 +64,5 @@ impl Reader<'_> {
         let (digits, rest) = self.0.split_at(length);
         self.0 = rest;
         std::str::from_utf8(digits).ok()?.parse().ok()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ports_follow_from_the_ids_of_brokers() {
-        let of_broker = |template: &str| port(template, NodeId(12));
-        for (template, expected) in [
-            ("9000 + {nodeId}", 9012),
-            ("100*({nodeId}-2)+7", 1007),
-            ("9000{nodeId}", 0),
-            ("20000 - {nodeId} - 1", 19987),
-            ("", 0),
-            ("9000 +", 0),
-            ("(1", 0),
-            ("1.5", 0),
-            ("{nodeId} / 2", 0),
-            ("9000 + {pod}", 0),
-        ] {
-            let found = of_broker(template);
-            assert_eq!(found.clone().unwrap_or(0), expected, "{template}");
-            assert!(expected != 0 || found.is_err_and(|why| why.contains("such as")), "{template}");
-        }
-        assert!(of_broker("70000").unwrap_err().contains("gives broker 12 port 70000"));
-        assert!(of_broker("{nodeId} - 12").is_err() && of_broker("9999999999999999999").is_err());
-        assert!(of_broker(&"(".repeat(100_000)).is_err());
     }
 }

@@ -3,9 +3,15 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
-use serde_json::json;
-
-use super::*;
+use ottla_crds::GROUP;
+use ottla_crds::raw::{Kafka, KafkaAccess, KafkaUser};
+use ottla_model::view::Meta;
+use ottla_model::{Object, names};
+use ottla_plan::Action;
+use ottla_plan::binding::{Binding, BindingPlan, ObservedBinding};
+use ottla_plan::tenancy::Tenants;
+use ottla_vocabulary::Timestamp;
+use serde_json::{Value, json};
 
 struct Case {
     access: KafkaAccess,
@@ -70,8 +76,13 @@ impl Case {
     }
 
     fn entries(&self) -> String {
-        let data = crate::rules::certificates::secret("", Some(&self.observed.secrets[0].body)).unwrap().data;
-        data.iter().map(|(name, value)| format!("{name}={}", value.escape_ascii())).collect::<Vec<_>>().join(" ")
+        let data: Option<BTreeMap<String, ByteString>> =
+            serde_json::from_value(self.observed.secrets[0].body["data"].clone()).unwrap();
+        data.iter()
+            .flatten()
+            .map(|(name, value)| format!("{name}={}", value.0.escape_ascii()))
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     fn allow(&mut self, kafka: &str, user: &str) {
@@ -183,7 +194,8 @@ fn a_secret_that_was_restored_without_its_owner_is_taken_back() {
         assert_eq!(case.observed.secrets.len(), 1, "the Secret waits for the Kafka");
         case.observed.kafka = kafka;
         assert_eq!(case.settle() == "Ready", is_taken);
-        assert_eq!(is_own(&case.observed.secrets[0], &case.access), is_taken);
+        let mut owners = case.observed.secrets[0].body["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+        assert_eq!(owners.any(|owner| owner["kind"] == "KafkaAccess" && owner["name"] == "app"), is_taken);
     }
 }
 
