@@ -6,7 +6,7 @@
 //! - [`scenario`], [`run`](crate::run::run), [`world`]: the parameters of a single-node run, the run, and its steps.
 //! - [`workload`], [`question`], `asking`: the clients and their requests.
 //! - [`model`]: what the clients know. `check` verifies each response against it, and `restart` each new process.
-//! - `laws`: which errors have a legitimate cause.
+//! - [`laws`]: which errors have a legitimate cause.
 //! - [`trace`]: the log of a run.
 //! - [`cluster`]: several nodes and their network.
 //! - [`compacted`]: the invariants of a compacted log.
@@ -16,7 +16,7 @@ mod check;
 pub mod cluster;
 pub mod compacted;
 pub mod disk;
-mod laws;
+pub mod laws;
 pub mod model;
 pub mod question;
 pub mod random;

@@ -43,16 +43,3 @@ impl Random {
         self.below(100) < percent
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_seed_is_a_stream() {
-        // The first numbers of SplitMix64's reference implementation for this seed.
-        let mut random = Random::new(1_234_567);
-        assert_eq!([random.number(), random.number()], [6_457_827_717_110_365_317, 3_203_168_211_198_807_973]);
-        assert!((0..1000).all(|_| random.below(7) < 7));
-    }
-}

@@ -140,7 +140,8 @@ impl Bucket {
         0 < percent && self.random.percent(percent)
     }
 
-    fn s3_latency_ms(&mut self, median_ms: u64) -> u64 {
+    /// Draws a latency from S3's distribution, scaled to this median.
+    pub fn s3_latency_ms(&mut self, median_ms: u64) -> u64 {
         let quantile = self.random.below(1000);
         let above = S3_QUANTILES.partition_point(|(known, _)| *known <= quantile);
         let ((from, low), (to, high)) = (S3_QUANTILES[above - 1], S3_QUANTILES[above]);
@@ -268,19 +269,5 @@ impl ObjectStore for Client {
         self.request((&format!("{folder}/"), READ_MS), |bucket, prefix| {
             bucket.objects.retain(|key, _| !key.starts_with(&prefix));
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn latencies_like_those_of_s3_have_their_median_and_99th_percentile() {
-        let store = SimulatedStore::new(1);
-        let mut latencies: Vec<u64> = (0..20_000).map(|_| store.bucket().s3_latency_ms(WRITE_MS)).collect();
-        latencies.sort_unstable();
-        let (median, high) = (latencies[10_000], latencies[19_800]);
-        assert!((97..103).contains(&median) && (290..330).contains(&high), "{median} and {high}");
     }
 }

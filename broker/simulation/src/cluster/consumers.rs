@@ -9,8 +9,6 @@ mod consumer;
 mod lease;
 mod member;
 mod ownership;
-#[cfg(test)]
-mod tests;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -24,7 +22,8 @@ use ottla_wire::create_topics_request::CreatableTopic;
 use ottla_wire::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_wire::{CreateTopicsRequest, OffsetFetchRequest, OffsetFetchResponse};
 
-use self::member::{Life, Member, Protocol, Turn, commit_request, is_committed};
+use self::member::{Life, Turn, commit_request, is_committed};
+pub use self::member::{Member, Protocol};
 use self::ownership::Ownership;
 use super::Cluster;
 use super::groups::{Commits, OFFSETS};
@@ -35,17 +34,18 @@ use crate::random::Random;
 
 const GROUP: &str = "consumers";
 const TOPIC: &str = "consumed";
-const PARTITIONS: i32 = 6;
+/// The number of partitions of the group's topic.
+pub const PARTITIONS: i32 = 6;
 const MEMBERS_MAX: usize = 4;
 
 /// The session timeout of both protocols. The brokers of a cluster are configured with it.
-pub(super) const SESSION: Duration = Duration::from_secs(6);
+pub const SESSION: Duration = Duration::from_secs(6);
 
 /// Longer than a session, so that a member whose session is alive is never removed for being slow.
 const REBALANCE_TIMEOUT_MS: i32 = 12_000;
 
 /// How often the members poll their responses and timers.
-const TICK_MS: u64 = 25;
+pub const TICK_MS: u64 = 25;
 
 /// A member that abandoned a request lingers for a session, and may hold up a rebalance until its timeout.
 const SETTLED_WITHIN: Duration = Duration::from_secs(60);
@@ -68,11 +68,13 @@ pub struct GroupTally {
 
 /// The group.
 #[derive(Debug)]
-pub(super) struct Consumers {
+pub struct Consumers {
     random: Random,
-    brokers: Range<usize>,
+    /// The places of the brokers that members ask for their coordinator.
+    pub brokers: Range<usize>,
     topic: Uuid,
-    members: Vec<Member>,
+    /// The members that are running.
+    pub members: Vec<Member>,
     ownership: Ownership,
     /// The percentage of new members that use the classic protocol.
     classic_percent: u64,
@@ -82,7 +84,7 @@ pub(super) struct Consumers {
 
 impl Consumers {
     /// Creates the topic, and waits until all brokers know it.
-    pub(super) fn begin(cluster: &mut Cluster, brokers: Range<usize>, mut random: Random) -> Kept<Consumers> {
+    pub fn begin(cluster: &mut Cluster, brokers: Range<usize>, mut random: Random) -> Kept<Consumers> {
         let topic = CreatableTopic {
             name: TOPIC.into(),
             num_partitions: PARTITIONS,
@@ -119,7 +121,7 @@ impl Consumers {
     }
 
     /// Checks that the members of a healed cluster share all partitions evenly, and that the offsets are those that they committed.
-    pub(super) fn settle(&mut self, cluster: &mut Cluster) -> Kept {
+    pub fn settle(&mut self, cluster: &mut Cluster) -> Kept {
         let until = cluster.now().instant + SETTLED_WITHIN;
         while !(self.is_settled(cluster) && self.check_offsets(cluster)?) {
             if until <= cluster.now().instant {
@@ -133,7 +135,8 @@ impl Consumers {
         Ok(())
     }
 
-    fn is_settled(&self, cluster: &Cluster) -> bool {
+    /// Returns whether the members share all partitions evenly, and own all that they have leased.
+    pub fn is_settled(&self, cluster: &Cluster) -> bool {
         let counts = self.members.iter().map(|member| member.owned(cluster.now().instant).len());
         let is_even = counts.clone().max() <= counts.clone().min().map(|least| least + 1);
         let is_leased = |member: &Member| member.lease.partitions == member.owned(cluster.now().instant);
@@ -147,7 +150,8 @@ impl Consumers {
         self.members.push(Member::new(self.names, protocol, instance));
     }
 
-    fn tick(&mut self, cluster: &mut Cluster) -> Kept {
+    /// Advances the cluster by one tick, lets each member act, and checks the ownership of partitions.
+    pub fn tick(&mut self, cluster: &mut Cluster) -> Kept {
         cluster.pass(TICK_MS)?;
         self.review_leases(cluster);
         for index in (0..self.members.len()).rev() {
@@ -185,7 +189,7 @@ impl Consumers {
     }
 
     /// Returns the coordinator according to a random broker.
-    fn coordinator(&mut self, cluster: &Cluster) -> Option<usize> {
+    pub fn coordinator(&mut self, cluster: &Cluster) -> Option<usize> {
         let image = cluster.image(self.brokers.start + self.random.index(self.brokers.len()))?;
         usize::try_from(shard(&image)?.leader?.0 - 1).ok()
     }
@@ -233,7 +237,7 @@ impl Consumers {
 }
 
 /// Returns the group's partition of the offsets topic.
-fn shard(image: &Image) -> Option<&Arc<Partition>> {
+pub fn shard(image: &Image) -> Option<&Arc<Partition>> {
     let offsets = image.topics.by_text(OFFSETS)?;
     offsets.partition(coordinator_partition(GROUP, offsets.partitions.len() as i32))
 }

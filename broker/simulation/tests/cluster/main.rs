@@ -18,6 +18,7 @@ mod interruptions;
 mod journal;
 mod kafka_peers;
 mod lanes;
+mod leases;
 mod lost_controllers;
 mod lost_disks;
 mod mixed;

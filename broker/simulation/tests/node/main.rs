@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests fail by panicking and print their figures")]
 
 mod buffers;
+mod chance;
 mod cleaner;
 mod cost;
 mod deletions;
@@ -10,6 +11,7 @@ mod descriptors;
 mod erasure;
 mod fetches;
 mod journal;
+mod laws;
 mod power;
 mod restarts;
 mod room;

@@ -21,9 +21,12 @@ const PATIENCE: Duration = Duration::from_secs(15);
 
 const RETRY: Duration = Duration::from_millis(100);
 
+/// A group protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Protocol {
+pub enum Protocol {
+    /// JoinGroup and SyncGroup.
     Classic,
+    /// ConsumerGroupHeartbeat (KIP-848).
     Consumer,
 }
 
@@ -66,7 +69,8 @@ pub(super) enum Life {
     GaveUp,
 }
 
-pub(super) struct Member {
+/// A member of the group.
+pub struct Member {
     pub(super) name: u64,
     pub(super) protocol: Protocol,
     pub(super) instance: Option<String>,
@@ -91,7 +95,8 @@ pub(super) struct Member {
 }
 
 impl Member {
-    pub(super) fn new(name: u64, protocol: Protocol, instance: Option<String>) -> Member {
+    /// Creates a member that has not joined yet.
+    pub fn new(name: u64, protocol: Protocol, instance: Option<String>) -> Member {
         Member {
             name,
             protocol,
@@ -111,7 +116,8 @@ impl Member {
         }
     }
 
-    pub(super) fn owned(&self, now: Instant) -> Partitions {
+    /// Returns the partitions that the member may read now.
+    pub fn owned(&self, now: Instant) -> Partitions {
         if now < self.session_end { self.owned.clone() } else { Partitions::new() }
     }
 
@@ -128,7 +134,8 @@ impl Member {
         Claim { partition, member: self.id.clone(), instance: self.instance.clone(), epoch: self.epoch }
     }
 
-    pub(super) fn pause_until(&mut self, until: Instant) {
+    /// Keeps the member from acting until this time.
+    pub fn pause_until(&mut self, until: Instant) {
         self.paused_until = until;
     }
 

@@ -1,7 +1,9 @@
-//! The election that ends a [lease](super::lease) early.
+//! The election that ends a consumer's lease on its partitions early.
 
-use super::*;
-use crate::cluster::{Death, Layout, Voting};
+use ottla_simulation::Random;
+use ottla_simulation::cluster::consumers::{Consumers, Member, PARTITIONS, Protocol, SESSION, TICK_MS, shard};
+use ottla_simulation::cluster::groups::Commits;
+use ottla_simulation::cluster::{Cluster, Death, Layout, Voting};
 
 const CONTROLLER: usize = 0;
 
