@@ -9,7 +9,7 @@ use ottla_wire::{Message, NoOpRecord, Reader, Writer};
 const PREFIX: [u32; 5] = [1, NoOpRecord::KEY as u32, 0, 1, 10_000];
 
 /// Returns the value of the record that names an author.
-pub(crate) fn encode_author(author: &Author) -> Vec<u8> {
+pub fn encode_author(author: &Author) -> Vec<u8> {
     let json = author.to_json();
     let mut writer = Writer::new();
     for number in PREFIX.into_iter().chain([json.len() as u32]) {
@@ -19,28 +19,11 @@ pub(crate) fn encode_author(author: &Author) -> Vec<u8> {
 }
 
 /// Returns the author that a record's value names, if it names one.
-pub(crate) fn decode_author(value: &[u8]) -> Option<Author> {
+pub fn decode_author(value: &[u8]) -> Option<Author> {
     let mut reader = Reader::new(value);
     if !PREFIX.into_iter().all(|number| reader.unsigned_varint() == Ok(number)) {
         return None;
     }
     let _length = reader.unsigned_varint().ok()?;
     Author::from_json(&value[reader.position()..])
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_wire::MetadataRecord;
-
-    use super::*;
-
-    #[test]
-    fn a_reader_that_knows_no_authors_sees_a_record_without_effect() {
-        let author = Author::new("User:deploy", "10.0.0.7", &"c".repeat(400), "DeleteTopics");
-        let value = encode_author(&author);
-        let plain = MetadataRecord::from(NoOpRecord {});
-        assert_eq!(decode_author(&plain.to_bytes(0).unwrap()), None);
-        assert_eq!(MetadataRecord::from_bytes(&value), Ok(plain));
-        assert_eq!(decode_author(&value), Some(author));
-    }
 }

@@ -8,10 +8,10 @@
 //!
 //! Reading order: [`image`] (the cluster at one offset), [`replay`], [`delta`] (what changed), [`decide`] (one decision
 //! per file), [`sessions`] (state outside the log), [`held`] (the logs in a registration), [`versions`] and [`log`] (encoding),
-//! [`snapshot`], [`bootstrap`], `author` and [`audit`] (the audit trail).
+//! [`snapshot`], [`bootstrap`], [`author`] and [`audit`] (the audit trail).
 
 pub mod audit;
-mod author;
+pub mod author;
 pub mod bootstrap;
 pub mod decide;
 pub mod delta;

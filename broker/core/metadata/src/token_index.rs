@@ -29,36 +29,3 @@ impl TokenIndex {
         self.ids.get(&TokenKey::fingerprint(hmac)).cloned()
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use ottla_wire::DelegationTokenRecord;
-
-    use super::*;
-    use crate::image::Token;
-
-    #[test]
-    fn a_lookup_computes_hmacs_only_for_added_and_removed_tokens() {
-        let token = || Arc::new(Token::from_record(&DelegationTokenRecord::default()));
-        let (mut tokens, mut index) = (Tokens::default(), TokenIndex::default());
-        let mut find = |tokens: &Tokens, id: &str| {
-            let mut computed = 0;
-            let found = index.find(tokens, id.as_bytes(), |id| {
-                computed += 1;
-                id.into()
-            });
-            (found.as_deref() == Some(id), computed)
-        };
-        for id in 0..500 {
-            tokens.insert(id.to_string(), token());
-        }
-        assert_eq!([find(&tokens, "7"), find(&tokens, "new")], [(true, 500), (false, 0)]);
-        tokens.insert("7".to_owned(), token());
-        assert_eq!(find(&tokens, "7"), (true, 0));
-        tokens.remove(&"7".to_owned());
-        tokens.insert("new".to_owned(), token());
-        assert_eq!([find(&tokens, "7"), find(&tokens, "new")], [(false, 2), (true, 0)]);
-    }
-}

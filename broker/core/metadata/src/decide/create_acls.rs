@@ -15,7 +15,7 @@ use crate::image::features::MetadataVersion;
 
 /// The maximum number of rules in a cluster: a hundred for each of 5,000 users. Every node keeps all rules in memory,
 /// so a runaway script would otherwise bring down all nodes at once, and again at each start.
-const RULES_MAX: usize = 500_000;
+pub const RULES_MAX: usize = 500_000;
 
 /// Creates access rules. The reply has one result per rule. A rule that already exists or is listed twice is not an
 /// error.
@@ -47,7 +47,8 @@ pub fn decide_create_acls(
     outcome(estimates.add_settings(&records).map(|()| (records, results)))
 }
 
-fn check_count(existing: usize, new: usize) -> Result<(), Refusal> {
+/// Checks that a cluster with `existing` rules has room for `new` ones.
+pub fn check_count(existing: usize, new: usize) -> Result<(), Refusal> {
     if RECORDS_MAX < new {
         return Err(Refusal::new(ErrorCode::PolicyViolation, "Unable to perform excessively large batch operation."));
     }
@@ -106,16 +107,4 @@ fn check_host(version: MetadataVersion, host: &str) -> Result<(), Refusal> {
     }
     let refuse = |why| Refusal::new(ErrorCode::InvalidRequest, format!("Invalid CIDR notation '{host}': {why}"));
     Range::parse(host).map(drop).map_err(refuse)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_full_cluster_takes_no_new_acls() {
-        assert_eq!(check_count(RULES_MAX - 2, 2), Ok(()));
-        assert_eq!(check_count(RULES_MAX - 2, 3).unwrap_err().code, ErrorCode::PolicyViolation);
-        assert_eq!(check_count(RULES_MAX + 1, 0), Ok(()), "repeating an existing rule is never an error");
-    }
 }

@@ -46,7 +46,7 @@ fn placer_of(context: Context<'_>, takes_replicas: fn(&Broker) -> bool) -> Place
 ///
 /// # Errors
 /// INVALID_REPLICATION_FACTOR if there are too few brokers, or all are fenced.
-pub(super) fn place(
+pub fn place(
     placer: &mut Placer<'_>,
     topic: Option<&Topic>,
     partitions: usize,
@@ -70,30 +70,4 @@ pub(super) fn place(
         };
         Refusal::new(ErrorCode::InvalidReplicationFactor, message)
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn impossible_placements_are_refused_with_kafkas_messages() {
-        let message = |fenced: &[bool], factor| {
-            let broker = |(id, is_fenced)| Candidate {
-                id: NodeId(id),
-                rack: None,
-                is_fenced,
-                is_emptied: false,
-                used_percent: None,
-                replicas: 0,
-                leaders: 0,
-            };
-            let mut placer = Placer::new((1..).zip(fenced.iter().copied()).map(broker));
-            place(&mut placer, None, 1, factor, &mut || 0).unwrap_err().message.unwrap().into_owned()
-        };
-        assert!(message(&[false], 3).contains("of 3 cannot be reached because only 1 broker(s) are registered"));
-        assert!(message(&[false], 0).contains("must be positive"));
-        assert!(message(&[true], 1).starts_with("All brokers are currently fenced"));
-        assert!(message(&[], 1).starts_with("All brokers are currently fenced"));
-    }
 }

@@ -164,26 +164,3 @@ fn expiring_at(token: &Token, time: Timestamp) -> (Vec<Record>, Timestamp) {
 fn removal(token: &Token) -> Record {
     RemoveDelegationTokenRecord { token_id: token.id.clone().into() }.into()
 }
-
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use ottla_wire::DelegationTokenRecord;
-
-    use super::*;
-
-    #[test]
-    fn at_the_limit_a_new_token_replaces_an_expired_one() {
-        let (mut tokens, blank) = (Tokens::default(), Token::from_record(&DelegationTokenRecord::default()));
-        for number in 0..TOKENS_PER_REQUESTER_MAX {
-            let (id, expires) = (number.to_string(), Timestamp(100 + number as i64));
-            tokens.insert(id.clone(), Arc::new(Token { id, expires, expires_max: expires, ..blank.clone() }));
-        }
-        let room = |requester, now| make_room(&tokens, requester, Timestamp(now)).map_err(|refusal| refusal.code);
-        let other = Principal::new("User", "other");
-        assert_eq!(room(&blank.requester, 99), Err(ErrorCode::PolicyViolation));
-        assert_eq!(room(&blank.requester, 100), Ok(Some(RemoveDelegationTokenRecord { token_id: "0".into() }.into())));
-        assert_eq!(room(&other, 100), Ok(None));
-    }
-}

@@ -157,7 +157,8 @@ impl Partition {
         Some(self.directories.get(place).copied().unwrap_or(directory::MIGRATING))
     }
 
-    pub(crate) fn from_record(record: &PartitionRecord<'_>) -> Option<Partition> {
+    /// Reads a record. Returns `None` if it is invalid.
+    pub fn from_record(record: &PartitionRecord<'_>) -> Option<Partition> {
         let replicas = nodes(&record.replicas);
         Some(Partition {
             directories: directories(&record.directories, replicas.len())?,
@@ -178,7 +179,7 @@ impl Partition {
     }
 
     /// Returns the partition as a record, with the fields that the finalized features support.
-    pub(crate) fn to_record(&self, topic_id: Uuid, partition_id: i32, features: &Features) -> PartitionRecord<'static> {
+    pub fn to_record(&self, topic_id: Uuid, partition_id: i32, features: &Features) -> PartitionRecord<'static> {
         let directories = match features.metadata_version().has_directories() {
             true => self.directories.clone(),
             false => Vec::new(),
@@ -206,7 +207,7 @@ impl Partition {
 
     /// Returns the partition with a change applied, or `None` if the record is invalid. Absent fields keep their
     /// values.
-    pub(crate) fn changed(&self, record: &PartitionChangeRecord<'_>) -> Option<Partition> {
+    pub fn changed(&self, record: &PartitionChangeRecord<'_>) -> Option<Partition> {
         let mut changed = self.clone();
         let merge = |own: &mut Vec<NodeId>, recorded: &Option<Array<'_, i32>>| {
             if let Some(recorded) = recorded {
@@ -291,67 +292,5 @@ fn directories(recorded: &Array<'_, Uuid>, replicas: usize) -> Option<Vec<Uuid>>
     match recorded.len() {
         0 => Some(vec![directory::MIGRATING; replicas]),
         count => (count == replicas).then(|| recorded.iter().collect()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::image::MetadataVersion;
-    use crate::image::features::ELIGIBLE_LEADER_REPLICAS;
-
-    #[test]
-    fn a_change_keeps_the_fields_that_it_omits() {
-        let partition = Partition {
-            replicas: vec![NodeId(1), NodeId(2)],
-            directories: vec![Uuid([1; 16]), Uuid([2; 16])],
-            isr: vec![NodeId(1), NodeId(2)],
-            leader: Some(NodeId(1)),
-            leader_epoch: LeaderEpoch(4),
-            partition_epoch: 9,
-            ..Partition::default()
-        };
-        let isr = PartitionChangeRecord { isr: Some(vec![1].into()), ..Default::default() };
-        let shrunk = partition.changed(&isr).unwrap();
-        assert_eq!((shrunk.isr.len(), shrunk.leader_epoch.0, shrunk.partition_epoch), (1, 4, 10));
-        assert_eq!(shrunk.directories, partition.directories);
-        let offline = shrunk.changed(&PartitionChangeRecord { leader: -1, ..Default::default() }).unwrap();
-        assert_eq!((offline.leader, offline.leader_epoch.0, offline.partition_epoch), (None, 5, 11));
-        let wrong = PartitionChangeRecord { directories: Some(vec![Uuid::ONE].into()), ..Default::default() };
-        assert_eq!(partition.changed(&wrong), None, "two replicas need two directories");
-        let unknown = PartitionChangeRecord { leader_recovery_state: 7, ..Default::default() };
-        assert_eq!(partition.changed(&unknown), None);
-    }
-
-    #[test]
-    fn the_bound_for_the_rate_ends_with_the_reassignment() {
-        let adding =
-            |nodes: Vec<i32>| PartitionChangeRecord { adding_replicas: Some(nodes.into()), ..Default::default() };
-        let moving =
-            Partition::default().changed(&PartitionChangeRecord { move_rate_max: 9, ..adding(vec![2]) }).unwrap();
-        let elected = moving.changed(&PartitionChangeRecord { leader: 1, ..Default::default() }).unwrap();
-        let features = Features { metadata_version: Some(MetadataVersion::LATEST), ..Features::default() };
-        let restored = Partition::from_record(&elected.to_record(Uuid::ONE, 0, &features)).unwrap();
-        assert_eq!(restored.move_rate_max, NonZeroU64::new(9));
-        assert_eq!(restored.changed(&adding(vec![])).unwrap().move_rate_max, None);
-    }
-
-    #[test]
-    fn a_partition_survives_its_record() {
-        let partition = Partition {
-            replicas: vec![NodeId(3)],
-            directories: vec![Uuid([1; 16])],
-            recovery: LeaderRecovery::Recovering,
-            elr: vec![NodeId(3)],
-            former_isr: vec![NodeId(3)],
-            emptied: vec![NodeId(4)],
-            ..Partition::default()
-        };
-        let mut features = Features { metadata_version: Some(MetadataVersion::LATEST), ..Features::default() };
-        features.levels.insert(ELIGIBLE_LEADER_REPLICAS.to_owned(), 1);
-        assert_eq!(Partition::from_record(&partition.to_record(Uuid::ONE, 0, &features)), Some(partition.clone()));
-        let old = Features { metadata_version: Some(MetadataVersion::MINIMUM), ..Features::default() };
-        let read = Partition::from_record(&partition.to_record(Uuid::ONE, 0, &old)).unwrap();
-        assert_eq!((&read.directories[..], &read.elr[..]), (&[directory::MIGRATING][..], &[][..]));
     }
 }

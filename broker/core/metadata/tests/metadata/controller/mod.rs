@@ -5,6 +5,7 @@
 mod acls;
 mod bounds;
 mod brokers;
+mod tokens;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -4,10 +4,7 @@
 //! After every command it checks that replaying the log gives the in-memory state, that every record survives encoding,
 //! and that the image survives a snapshot.
 
-mod controller;
-mod show;
-
-use controller::Controller;
+use crate::controller::{self, Controller};
 
 #[test]
 fn a_broker_gets_its_leaderships_back_only_when_clients_have_had_time_to_find_it() {
