@@ -16,7 +16,7 @@ mod report;
 pub mod rights;
 pub mod schemas;
 pub mod seals;
-mod source;
+pub mod source;
 
 use ottla_mirroring::client::Role;
 pub use ottla_mirroring::{Config, Kind, SettingError};
@@ -24,7 +24,7 @@ use ottla_mirroring::{Settings, client};
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot, watch};
 
-pub use endpoint::{Endpoint, read_endpoint};
+pub use endpoint::{Endpoint, iam, read_endpoint};
 pub use replicas::replication_factor;
 pub use report::{ClientKind, Report, Sample};
 

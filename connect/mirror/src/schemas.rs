@@ -3,8 +3,8 @@
 //! The target is read-only, or in the mode `IMPORT` while a round writes. In neither mode does it give out an id, which
 //! the source could use later, and in both a serializer finds a known schema. So a round may end at any point.
 
-mod catalogue;
-mod pace;
+pub mod catalogue;
+pub mod pace;
 mod registry;
 mod watch;
 

@@ -10,13 +10,13 @@ mod audit;
 mod failures;
 mod gaps;
 mod lanes;
-mod memory;
+pub mod memory;
 mod meters;
 mod partition;
 mod recover;
 mod save;
 mod screen;
-mod side;
+pub mod side;
 mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -161,7 +161,7 @@ impl<'a> Mirror<'a> {
             queued_bytes_max: (QUEUED_BYTES_MAX / context.settings.tasks_max)
                 .max(TASK_QUEUED_BYTES_MIN)
                 .min(affordable),
-            room: Room::empty(),
+            room: memory::POOL.empty_room(),
             decompressor: Decompressor::new(),
             turn: 0,
             fetches: JoinSet::new(),
@@ -249,7 +249,7 @@ impl<'a> Mirror<'a> {
         let queued_bytes: usize = self.partitions.iter().map(Partition::queued_bytes).sum();
         self.room.shrink_to(queued_bytes - self.stalled_bytes());
         let is_full = self.queued_bytes_max <= queued_bytes;
-        if is_full || memory::is_exhausted() {
+        if is_full || memory::POOL.is_exhausted() {
             self.partitions.iter_mut().for_each(Partition::release_if_stuck);
         }
         if is_full {
@@ -288,7 +288,7 @@ impl<'a> Mirror<'a> {
             let all = indexes.iter().map(|index| self.partitions[*index].fetching());
             let screen = self.screen.clone().map(|screen| (screen, all.collect::<Vec<_>>()));
             self.fetches.spawn(async move {
-                let mut room = Room::empty();
+                let mut room = memory::POOL.empty_room();
                 let result = room.fetch(&mut link, &wanted, limits, &rack, queued_bytes).await;
                 let verdicts = match (screen, &result) {
                     (Some((screen, all)), Ok(found)) => Box::pin(screen.examine(&all, found)).await,

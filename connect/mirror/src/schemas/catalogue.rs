@@ -13,9 +13,10 @@ pub(super) const LEVEL: &str = "compatibilityLevel";
 /// The schemas and configurations of a registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Catalogue {
-    pub(super) versions: BTreeMap<Name, Version>,
+    /// All versions, including soft-deleted ones.
+    pub versions: BTreeMap<Name, Version>,
     /// The subjects and contexts that were read, each with its configuration. The name of the default context is empty.
-    pub(super) configs: BTreeMap<String, Option<Map<String, Value>>>,
+    pub configs: BTreeMap<String, Option<Map<String, Value>>>,
 }
 
 /// How a target differs from its source, in sentences.
@@ -28,18 +29,21 @@ pub struct Differences {
 }
 
 /// A subject and a version number.
-pub(super) type Name = (String, i32);
+pub type Name = (String, i32);
 
+/// A version of a subject.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Version {
-    pub(super) schema: Arc<Schema>,
-    pub(super) is_deleted: bool,
+pub struct Version {
+    /// Its schema.
+    pub schema: Arc<Schema>,
+    /// Whether it is soft-deleted.
+    pub is_deleted: bool,
 }
 
 /// A schema with its id, as in requests and responses.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Schema {
+pub struct Schema {
     id: i32,
     schema: String,
     schema_type: Option<String>,
@@ -48,13 +52,18 @@ pub(super) struct Schema {
     rule_set: Option<RuleSet>,
 }
 
+/// The way to bring the contents of a source to a target.
 #[derive(Default)]
-pub(super) struct Plan {
-    pub(super) steps: Vec<Step>,
-    pub(super) conflicts: Vec<String>,
+pub struct Plan {
+    /// The changes of the target, in order.
+    pub steps: Vec<Step>,
+    /// The differences that no step resolves.
+    pub conflicts: Vec<String>,
 }
 
-pub(super) enum Step {
+/// A change of the target.
+pub enum Step {
+    /// Registers a version with its id.
     Import(Name, Arc<Schema>),
     /// A soft deletion, after which the id still resolves.
     Delete(Name),
@@ -128,7 +137,7 @@ impl Catalogue {
     }
 
     /// Returns the steps in the order in which a registry accepts them. None changes the meaning of an id or a version.
-    pub(super) fn plan(&self, target: &Catalogue) -> Plan {
+    pub fn plan(&self, target: &Catalogue) -> Plan {
         let mut plan = Plan::default();
         let ids = target.versions.iter().map(|(name, copy)| ((subject::context(&name.0), copy.schema.id), name));
         let ids: BTreeMap<(&str, i32), &Name> = ids.collect();
@@ -220,69 +229,4 @@ fn is_subject(scope: &str) -> bool {
 
 fn describe((subject, number): &Name) -> String {
     format!("version {number} of subject {subject:?}")
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    /// Parses versions such as `a 1 7 int b`: the subject, the number, the id, the text and the referenced subjects. A
-    /// negative number marks a deleted version.
-    fn catalogue(text: &str) -> Catalogue {
-        let versions = text.split_terminator(", ").map(|entry| {
-            let words: Vec<&str> = entry.split(' ').collect();
-            let number: i32 = words[1].parse().unwrap();
-            let id: i32 = words[2].parse().unwrap();
-            let used: Value =
-                words[4..].iter().map(|name| json!({"name": name, "subject": name, "version": 1})).collect();
-            let schema: Schema =
-                serde_json::from_value(json!({"id": id, "schema": words[3], "references": used})).unwrap();
-            ((words[0].to_owned(), number.abs()), Version { schema: Arc::new(schema), is_deleted: number < 0 })
-        });
-        Catalogue { versions: versions.collect(), configs: BTreeMap::new() }
-    }
-
-    #[test]
-    fn a_rule_encrypts_even_if_its_mode_is_unknown() {
-        let config = |executor| {
-            json!({"defaultRuleSet": {"domainRules": [{"type": executor, "mode": "LATER"}]}}).as_object().cloned()
-        };
-        let configs = BTreeMap::from([("a".to_owned(), config("ENCRYPT")), ("b".to_owned(), config("CEL"))]);
-        assert_eq!(Catalogue { configs, ..catalogue("") }.encrypting(), ["the configuration of \"a\""]);
-    }
-
-    #[test]
-    fn references_come_first_and_nothing_is_overwritten() {
-        for (source, target, expected, conflicts) in [
-            ("a 1 1 x b, b -1 2 y", "", "+b-b+a", 0),
-            ("a 1 1 x, b 1 1 x", "a 1 1 x, own 1 2 y", "+b", 0),
-            ("a -1 1 x, b 1 2 y", "a 1 1 x, b -1 2 y", "-a+b", 0),
-            (":.c:a 1 1 x b, :.c:b 1 2 y", "a 1 1 z", "+:.c:b+:.c:a", 0),
-            ("a 1 1 x, b 1 2 y", "own -1 1 z", "+b", 1),
-            ("a 1 1 x, b 1 2 y a", "a 1 3 x", "", 2),
-            ("a 1 1 x", "a 1 1 x, a -2 2 y, a 3 3 z", "", 1),
-            ("a 1 1 x a", "", "", 1),
-        ] {
-            let plan = catalogue(source).plan(&catalogue(target));
-            let steps = plan.steps.iter().map(|step| match step {
-                Step::Import((subject, _), _) => format!("+{subject}"),
-                Step::Delete((subject, _)) => format!("-{subject}"),
-                Step::Configure(scope, _) => format!("={scope}"),
-            });
-            assert_eq!(steps.collect::<String>(), expected, "{source}");
-            assert_eq!(plan.conflicts.len(), conflicts, "{source}");
-        }
-    }
-
-    #[test]
-    fn a_configuration_that_the_source_lacks_stays_only_with_a_subject_of_the_target() {
-        let mut source = catalogue("both 1 1 x");
-        let mut target = catalogue("both 1 1 x, own 1 2 y");
-        source.configs.extend(["alias", "both", "own"].map(|name| (name.to_owned(), None)));
-        target.configs.extend(["alias", "both", "own", "unread"].map(|name| (name.to_owned(), Some(Map::new()))));
-        let expected = ["alias", "both"].map(|name| format!("the registries' configurations of {name:?} differ"));
-        assert_eq!(source.compare(&target).missing, expected);
-    }
 }

@@ -327,20 +327,3 @@ impl Registry {
 fn scoped(resource: &str, scope: &str) -> String {
     if scope.is_empty() { format!("/{resource}") } else { format!("/{resource}/{}", escape(scope)) }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn unusable_settings_are_refused_without_quoting_a_secret() {
-        for (url, certificates, expected) in [
-            ("http://me:hush@127.0.0.1:1", None, "no credentials"),
-            ("127.0.0.1:1", None, "must start with"),
-            ("https://127.0.0.1:1", Some("hush"), "cannot use the certificates"),
-        ] {
-            let error = Registry::new(url, Some("me:hush"), certificates).unwrap_err();
-            assert!(error.contains(expected) && !error.contains("hush"), "{error}");
-        }
-    }
-}

@@ -20,22 +20,44 @@ const FREE_BYTES: usize = 64 * 1024;
 /// The size of a partition without batches in a response.
 const PARTITION_BYTES: usize = 128;
 
-static UNITS: LazyLock<usize> = LazyLock::new(|| budget::slots(PERCENT, UNIT_BYTES));
-static POOL: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*UNITS));
+/// The pool of this process.
+pub(super) static POOL: LazyLock<Pool> = LazyLock::new(|| Pool::new(budget::slots(PERCENT, UNIT_BYTES)));
+
+/// The memory that tasks share.
+pub struct Pool {
+    units: usize,
+    free: Semaphore,
+}
 
 /// A part of the memory, which is returned when this is dropped.
-pub(super) struct Room(SemaphorePermit<'static>);
+pub struct Room {
+    pool: &'static Pool,
+    permit: SemaphorePermit<'static>,
+}
 
-/// Returns whether tasks may be waiting for room.
-pub(super) fn is_exhausted() -> bool {
-    POOL.available_permits() == 0
+impl Pool {
+    /// Creates a pool of this many permits.
+    pub const fn new(units: usize) -> Pool {
+        Pool { units, free: Semaphore::const_new(units) }
+    }
+
+    /// Returns whether tasks may be waiting for room.
+    pub fn is_exhausted(&self) -> bool {
+        self.free.available_permits() == 0
+    }
+
+    /// Returns a room that holds no memory yet.
+    pub fn empty_room(&'static self) -> Room {
+        Room { pool: self, permit: self.free.try_acquire_many(0).expect("the pool is never closed") }
+    }
+
+    /// Returns the permits for a size. A batch that is larger than the pool takes all of them.
+    fn units_for(&self, bytes: usize) -> usize {
+        bytes.div_ceil(UNIT_BYTES).min(self.units)
+    }
 }
 
 impl Room {
-    pub(super) fn empty() -> Room {
-        Room(POOL.try_acquire_many(0).expect("the pool is never closed"))
-    }
-
     /// Fetches for a task that has `queued_bytes`, and grows this empty room to hold the response.
     pub(super) async fn fetch(
         &mut self,
@@ -50,8 +72,8 @@ impl Room {
             // Waiting while holding room could deadlock.
             self.shrink_to(0);
             if free_bytes < link.last_fetch_bytes() {
-                let units = units(link.last_fetch_bytes().max(limits.bytes_max));
-                self.0 = POOL.acquire_many(units as u32).await.expect("the pool is never closed");
+                let units = self.pool.units_for(link.last_fetch_bytes().max(limits.bytes_max));
+                self.permit = self.pool.free.acquire_many(units as u32).await.expect("the pool is never closed");
             }
             let admit = |bytes: usize| self.try_grow_to(bytes.saturating_sub(free_bytes));
             if let Some(found) = link.fetch_in_session(wanted, limits, rack, admit).await? {
@@ -60,40 +82,19 @@ impl Room {
         }
     }
 
-    pub(super) fn merge(&mut self, other: Room) {
-        self.0.merge(other.0);
+    /// Takes over the memory of another room of the same pool.
+    pub fn merge(&mut self, other: Room) {
+        self.permit.merge(other.permit);
     }
 
-    pub(super) fn shrink_to(&mut self, bytes: usize) {
-        drop(self.0.split(self.0.num_permits().saturating_sub(units(bytes))));
+    /// Returns the memory beyond this size to the pool.
+    pub fn shrink_to(&mut self, bytes: usize) {
+        drop(self.permit.split(self.permit.num_permits().saturating_sub(self.pool.units_for(bytes))));
     }
 
-    fn try_grow_to(&mut self, bytes: usize) -> bool {
-        let missing = units(bytes).saturating_sub(self.0.num_permits());
-        POOL.try_acquire_many(missing as u32).map(|more| self.0.merge(more)).is_ok()
-    }
-}
-
-/// Returns the permits for a size. A batch that is larger than the pool takes all of them.
-fn units(bytes: usize) -> usize {
-    bytes.div_ceil(UNIT_BYTES).min(*UNITS)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_batch_of_any_size_fits_alone_and_its_room_returns_as_the_queue_drains() {
-        let mut fetch = Room::empty();
-        assert!(fetch.try_grow_to(usize::MAX));
-        let mut queue = Room::empty();
-        queue.merge(fetch);
-        let mut other = Room::empty();
-        assert!(is_exhausted() && other.try_grow_to(0) && !other.try_grow_to(1));
-        queue.shrink_to(1);
-        assert!(other.try_grow_to(1) && !other.try_grow_to(usize::MAX));
-        drop(queue);
-        assert!(other.try_grow_to(usize::MAX));
+    /// Grows to this size if the pool has room now. Returns whether it had.
+    pub fn try_grow_to(&mut self, bytes: usize) -> bool {
+        let missing = self.pool.units_for(bytes).saturating_sub(self.permit.num_permits());
+        self.pool.free.try_acquire_many(missing as u32).map(|more| self.permit.merge(more)).is_ok()
     }
 }

@@ -21,7 +21,7 @@ use crate::report::Failure;
 /// After this time the leader is asked again, because the follower may have dropped out of sync.
 const FOLLOWER_AGE_MAX: Duration = Duration::from_secs(60);
 /// The same while it returns no batches, as it does when it is cut off from its leader.
-const FOLLOWER_QUIET_MAX: Duration = Duration::from_secs(10);
+pub const FOLLOWER_QUIET_MAX: Duration = Duration::from_secs(10);
 /// The timeout for a follower's response.
 const FOLLOWER_SILENCE_MAX: Duration = Duration::from_secs(5);
 /// Fetches omit the rack for this time after a follower has failed. The leader would name the same one again.
@@ -35,11 +35,12 @@ struct Follower {
 }
 
 /// A partition on one of the clusters.
-pub(super) struct Side {
+pub struct Side {
     pub(super) name: PartitionName,
     /// The attempt that failures on this side are reported as.
     pub(super) attempt: String,
-    pub(super) route: Option<Route>,
+    /// The leader, as of the last lookup.
+    pub route: Option<Route>,
     /// The broker that has a request for the partition.
     pub(super) asked: Option<NodeId>,
     /// The offset at which the latest fetch began.
@@ -53,7 +54,8 @@ pub(super) struct Side {
 }
 
 impl Side {
-    pub(super) fn new(name: PartitionName, verb: &str, cluster: &str) -> Side {
+    /// Creates a side that waits for its first lookup. `verb` and `cluster` describe its attempts in messages.
+    pub fn new(name: PartitionName, verb: &str, cluster: &str) -> Side {
         let attempt = format!("{verb} partition {} of topic {} in {cluster}", name.1, name.0);
         Side {
             name,
@@ -73,17 +75,17 @@ impl Side {
     }
 
     /// Returns the broker for the next request.
-    pub(super) fn broker(&self) -> Option<NodeId> {
+    pub fn broker(&self) -> Option<NodeId> {
         self.follower.as_ref().map(|follower| follower.broker).or(self.leader())
     }
 
     /// Returns whether a fetch of this partition may name the rack.
-    pub(super) fn accepts_follower(&self) -> bool {
+    pub fn accepts_follower(&self) -> bool {
         self.follower_failed.is_none_or(|failed| RACK_PAUSE <= failed.elapsed())
     }
 
     /// Chooses the replica after a fetch, whose result is `None` for an error. Returns whether the result may be used.
-    pub(super) fn choose_replica(&mut self, found: Option<&Found>) -> bool {
+    pub fn choose_replica(&mut self, found: Option<&Found>) -> bool {
         let now = Instant::now();
         match (&mut self.follower, found) {
             (None, Some(Found::Batches(fetched))) => {
@@ -116,7 +118,7 @@ impl Side {
     }
 
     /// Returns to the leader if the follower is silent or due for a check, or if the route `has_changed`.
-    fn check_follower(&mut self, relay: &Relay, has_changed: bool) {
+    pub fn check_follower(&mut self, relay: &Relay, has_changed: bool) {
         let Some(Follower { broker, named, quiet_since }) = self.follower else { return };
         if relay.is_lent_for(broker, FOLLOWER_SILENCE_MAX) {
             self.avoid_follower();
@@ -131,7 +133,7 @@ impl Side {
     }
 
     /// Ends a request. Returns `false` if the partition no longer waits for this broker.
-    pub(super) fn end_request(&mut self, broker: NodeId) -> bool {
+    pub fn end_request(&mut self, broker: NodeId) -> bool {
         self.asked.take_if(|asked| *asked == broker).is_some()
     }
 
@@ -139,7 +141,8 @@ impl Side {
         !self.has_failed && self.asked.is_none() && self.route.is_some()
     }
 
-    pub(super) fn begin_request(&mut self) -> Route {
+    /// Begins a request for a partition that is ready, and returns its route.
+    pub fn begin_request(&mut self) -> Route {
         self.asked = self.broker();
         self.route.clone().expect("a partition that is ready has a route")
     }
@@ -175,49 +178,5 @@ impl Side {
         if self.failing_since.take().is_some() {
             context.report.resolve(&self.attempt);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_client::relay::{Fetched, Position};
-    use ottla_vocabulary::{LeaderEpoch, TopicId};
-
-    use super::*;
-
-    const LEADER: NodeId = NodeId(1);
-    const NEAR: NodeId = NodeId(2);
-
-    fn referred() -> Side {
-        let partition = ("orders".to_owned(), 0);
-        let mut side = Side::new(partition.clone(), "read", "a");
-        side.route = Some(Route { partition, topic_id: TopicId::default(), leader: LEADER, epoch: LeaderEpoch(0) });
-        let mut referral = Fetched::default();
-        referral.preferred_replica = Some(NEAR);
-        assert!(!side.choose_replica(Some(&Found::Batches(referral))));
-        assert_eq!(side.broker(), Some(NEAR));
-        side
-    }
-
-    #[test]
-    fn only_the_leader_may_doubt_the_position() {
-        let diverged = Found::Truncated(Position { offset: Offset::ZERO, last_epoch: LeaderEpoch(0) });
-        for doubt in [Some(&diverged), None] {
-            let mut side = referred();
-            assert!(!side.choose_replica(doubt));
-            assert_eq!((side.broker(), side.accepts_follower()), (Some(LEADER), false));
-            assert!(side.choose_replica(doubt));
-        }
-    }
-
-    #[test]
-    fn a_follower_without_batches_is_left_and_its_late_response_is_ignored() {
-        let mut side = referred();
-        side.follower.as_mut().unwrap().quiet_since -= FOLLOWER_QUIET_MAX;
-        assert!(side.choose_replica(Some(&Found::Batches(Fetched::default()))));
-        side.begin_request();
-        side.check_follower(&Relay::new(&[], Default::default()), false);
-        assert_eq!((side.broker(), side.accepts_follower()), (Some(LEADER), true));
-        assert!(!side.end_request(NEAR));
     }
 }

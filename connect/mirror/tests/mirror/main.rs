@@ -4,16 +4,21 @@
 #![allow(clippy::unwrap_used)]
 
 mod delays;
+mod endpoints;
 mod failback;
 mod followers;
 mod gate;
+mod iam;
 mod identical;
 mod losses;
+mod memory;
 mod migration;
 mod mixed;
 mod moving;
 mod pair;
 mod registries;
+mod replica_choice;
+mod schemas;
 mod sharing;
 
 use std::collections::BTreeMap;
