@@ -58,20 +58,3 @@ impl Backoff {
         tokio::time::sleep(pause).await;
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn pauses_double_up_to_a_second_and_begin_anew_after_quiet() {
-        let mut backoff = Backoff::new();
-        let mut check = |expected: u128| {
-            let pause = backoff.next().as_millis();
-            assert!((expected * 8 / 10..=expected).contains(&pause), "{pause} ms where {expected} were expected");
-        };
-        [100, 200, 400, 800, 1000, 1000].into_iter().for_each(&mut check);
-        tokio::time::advance(MEMORY + PAUSE_MIN).await;
-        check(100);
-    }
-}

@@ -9,7 +9,7 @@
 pub(crate) mod batches;
 mod edges;
 pub(crate) mod fetch;
-mod legacy;
+pub(crate) mod legacy;
 pub(crate) mod memory;
 pub(crate) mod offsets;
 mod reader;

@@ -36,7 +36,8 @@ pub(crate) async fn dial(address: &str, resolver: Option<&dyn Resolver>) -> io::
     race(|| async move { Ok(lookup_host(address).await?.collect()) }).await
 }
 
-async fn race<F>(mut resolve: impl FnMut() -> F) -> io::Result<TcpStream>
+/// Connects to the first address that answers, and calls `resolve` again while all are silent.
+pub async fn race<F>(mut resolve: impl FnMut() -> F) -> io::Result<TcpStream>
 where
     F: Future<Output = io::Result<VecDeque<SocketAddr>>>,
 {
@@ -64,29 +65,6 @@ where
             }
             Either::Left(None) => return Err(failure.unwrap_or_else(|| io::Error::other("the name has no address"))),
             Either::Right(addresses) => untried.extend(addresses.into_iter().filter(|it| !pending.contains(it))),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::net::{TcpListener, TcpSocket};
-
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_silent_address_does_not_hide_a_newer_or_a_further_one() {
-        // The kernel drops the packets for a listener whose queue is full.
-        let old = TcpSocket::new_v4().unwrap();
-        old.bind(([127, 0, 0, 1], 0).into()).unwrap();
-        let (old, new) = (old.listen(0).unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
-        let (silent, working) = (old.local_addr().unwrap(), new.local_addr().unwrap());
-        let _queued = std::net::TcpStream::connect(silent).unwrap();
-        for answers in [vec![vec![silent], vec![silent], vec![working]], vec![vec![silent, working]]] {
-            let mut answers = answers.into_iter();
-            let racing = race(|| std::future::ready(Ok(answers.next().unwrap_or_default().into())));
-            let stream = tokio::time::timeout(Duration::from_secs(60), racing).await.unwrap().unwrap();
-            assert_eq!(stream.peer_addr().unwrap(), working);
         }
     }
 }

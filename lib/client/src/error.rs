@@ -234,20 +234,3 @@ fn describe_versions(request: &str, theirs: Option<(i16, i16)>, ours: (i16, i16)
         None => format!("does not support {request}"),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn versions_are_described_in_words() {
-        for (theirs, expected) in [
-            (None, "old:9092 does not support Fetch"),
-            (Some((0, 3)), "old:9092 supports versions 0 to 3 of Fetch, but this client supports version 4"),
-        ] {
-            let error =
-                ClientError::NoCommonVersion { address: "old:9092".to_owned(), request: "Fetch", theirs, ours: (4, 4) };
-            assert_eq!(error.to_string(), expected);
-        }
-    }
-}

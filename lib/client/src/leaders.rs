@@ -26,14 +26,14 @@ use crate::task;
 /// only delay the error for a misspelled name.
 pub(crate) const APPEARANCE_MAX: Duration = Duration::from_secs(3);
 /// The age at which a topic is looked up again, because partitions may have been added. Kafka's `metadata.max.age.ms`.
-pub(crate) const AGE_MAX: Duration = Duration::from_secs(300);
+pub const AGE_MAX: Duration = Duration::from_secs(300);
 /// How long a request may be in flight before the leaders are refreshed: the broker may hang and have lost its
 /// partitions. Longer than a fetch waits for records.
-pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(2);
+pub const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// How long a partition may return no records before its leader is refreshed: a leader that is cut off from its cluster
 /// keeps sending empty responses.
-pub(crate) const QUIET_MAX: Duration = Duration::from_secs(10);
+pub const QUIET_MAX: Duration = Duration::from_secs(10);
 
 /// The state of a partition that is read or written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(crate) enum State {
 
 /// The brokers, the leaders of the topics that were looked up, and idle connections.
 #[derive(Debug)]
-pub(crate) struct Leaders {
+pub struct Leaders {
     settings: Settings,
     any: Arc<Mutex<AnyBroker>>,
     brokers: BTreeMap<NodeId, String>,
@@ -65,7 +65,7 @@ pub(crate) struct Leaders {
 
 impl Leaders {
     /// Creates an empty cache.
-    pub(crate) fn new(bootstrap: &[String], settings: Settings) -> Leaders {
+    pub fn new(bootstrap: &[String], settings: Settings) -> Leaders {
         Leaders {
             any: Arc::new(Mutex::new(AnyBroker::new(bootstrap, settings.clone()))),
             settings,
@@ -112,7 +112,7 @@ impl Leaders {
     ///
     /// A lookup is due when a partition has failed, when a request has been in flight for too long, or when
     /// `quiet_since`, the last time that some partition returned records, is too long ago.
-    pub(crate) async fn look_up(&mut self, topics: &[&str], has_failed: bool, quiet_since: Option<Instant>) {
+    pub async fn look_up(&mut self, topics: &[&str], has_failed: bool, quiet_since: Option<Instant>) {
         if self.lookup.is_empty() {
             let now = Instant::now();
             let (looked, after_failure) = self.looked.unwrap_or((now, now));
@@ -272,15 +272,15 @@ impl Leaders {
         self.lent.get(&broker).is_some_and(|since| time <= since.elapsed())
     }
 
-    /// Lends out the connection to a broker returned by [`Leaders::leader`].
-    pub(crate) fn lend(&mut self, broker: NodeId) -> Connection {
+    /// Lends out the connection to a broker returned by `leader`.
+    pub fn lend(&mut self, broker: NodeId) -> Connection {
         self.lent.insert(broker, Instant::now());
         let address = || self.brokers.get(&broker).cloned().into_iter().collect();
         self.idle.remove(&broker).unwrap_or_else(|| Connection::new(address(), self.settings.clone()))
     }
 
     /// Keeps a connection for the next request to this broker.
-    pub(crate) fn take_back(&mut self, broker: NodeId, connection: Connection) {
+    pub fn take_back(&mut self, broker: NodeId, connection: Connection) {
         self.lent.remove(&broker);
         if self.brokers.get(&broker).is_some_and(|address| connection.addresses() == [&**address]) {
             self.idle.insert(broker, connection);
@@ -291,31 +291,5 @@ impl Leaders {
     pub(crate) fn forget_interrupted(&mut self) {
         self.lent.clear();
         self.lookup = JoinSet::new();
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn leaders_are_looked_up_when_one_fails_or_is_silent_or_gives_nothing() {
-        let broker = NodeId(1);
-        let mut leaders = Leaders::new(&[], Settings::default());
-        // Returns the seconds until the end of the next lookup, which finds no broker to ask.
-        async fn next(leaders: &mut Leaders, has_failed: bool, quiet_since: Option<Instant>) -> Option<u64> {
-            let begun = Instant::now();
-            let looked = tokio::time::timeout(AGE_MAX, leaders.look_up(&["flights"], has_failed, quiet_since)).await;
-            looked.is_ok().then(|| begun.elapsed().as_secs())
-        }
-        assert_eq!(next(&mut leaders, true, None).await, Some(0), "at once after a failure");
-        assert_eq!(next(&mut leaders, false, None).await, None, "never where nothing is wanted");
-        let now = Some(Instant::now());
-        assert_eq!(next(&mut leaders, false, now).await, Some(QUIET_MAX.as_secs()));
-        assert_eq!(next(&mut leaders, false, now).await, Some(QUIET_MAX.as_secs()), "again while nothing comes");
-        let connection = leaders.lend(broker);
-        assert_eq!(next(&mut leaders, false, None).await, Some(SILENCE_MAX.as_secs()));
-        leaders.take_back(broker, connection);
-        assert_eq!(next(&mut leaders, false, None).await, None);
     }
 }

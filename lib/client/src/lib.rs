@@ -44,6 +44,8 @@ mod coordinators;
 mod dial;
 pub mod error;
 pub mod group;
+#[doc(hidden)]
+pub mod internals;
 mod leaders;
 mod metadata;
 pub mod producer;

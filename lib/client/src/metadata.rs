@@ -22,11 +22,11 @@ pub(crate) enum Missing {
 
 /// The leader of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Leader {
+pub struct Leader {
     /// The broker; [`NodeId::NONE`] while the partition has no leader.
-    pub(crate) node: NodeId,
+    pub node: NodeId,
     /// Its epoch, one higher for each new leader.
-    pub(crate) epoch: LeaderEpoch,
+    pub epoch: LeaderEpoch,
 }
 
 /// The partitions of a topic.
@@ -34,16 +34,17 @@ pub(crate) type Partitions = BTreeMap<i32, Leader>;
 
 /// A topic that exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Topic {
+pub struct Topic {
     /// Distinguishes a topic from an earlier one with the same name.
-    pub(crate) id: TopicId,
-    pub(crate) partitions: Partitions,
+    pub id: TopicId,
+    /// The leader of each partition.
+    pub partitions: Partitions,
 }
 
 impl Topic {
     /// Keeps each known leader whose epoch is newer. A broker that is cut off or has just started reports stale
     /// leaders.
-    pub(crate) fn keep_newer_leaders(&mut self, known: &Topic) {
+    pub fn keep_newer_leaders(&mut self, known: &Topic) {
         if self.id != known.id {
             return;
         }
@@ -99,25 +100,4 @@ fn read(answer: &Answer<'_>) -> Result<Metadata, ClientError> {
 /// Formats an advertised address as `host:port`.
 pub fn address(host: &str, port: i32) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use ottla_vocabulary::Uuid;
-
-    #[test]
-    fn an_earlier_leader_does_not_replace_a_later_one_of_the_same_topic() {
-        let topic = |id, leaders: [(i32, i32); 2]| {
-            let leaders = leaders.map(|(node, epoch)| Leader { node: NodeId(node), epoch: LeaderEpoch(epoch) });
-            Topic { id: TopicId(Uuid([id; 16])), partitions: (0..).zip(leaders).collect() }
-        };
-        let known = topic(1, [(1, 5), (2, 5)]);
-        let mut found = topic(1, [(3, 4), (3, 6)]);
-        found.keep_newer_leaders(&known);
-        assert_eq!(found, topic(1, [(1, 5), (3, 6)]));
-        let mut anew = topic(2, [(3, 0), (3, 0)]);
-        anew.keep_newer_leaders(&known);
-        assert_eq!(anew, topic(2, [(3, 0), (3, 0)]));
-    }
 }

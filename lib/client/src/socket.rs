@@ -28,7 +28,7 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEPALIVE_COUNT: u32 = 3;
 
 /// A plaintext or TLS stream.
-trait Stream: AsyncRead + AsyncWrite + std::fmt::Debug + Send + Sync + Unpin {}
+pub(crate) trait Stream: AsyncRead + AsyncWrite + std::fmt::Debug + Send + Sync + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + std::fmt::Debug + Send + Sync + Unpin> Stream for T {}
 
@@ -44,12 +44,12 @@ pub struct Bounds {
 /// A connection that has negotiated API versions. It must not be used after an error.
 #[derive(Debug)]
 pub struct Socket {
-    stream: Box<dyn Stream>,
+    pub(crate) stream: Box<dyn Stream>,
     address: String,
     exchange: Exchange,
     /// Boxed, because the futures of requests hold a socket.
     settings: Box<Settings>,
-    answer: Vec<u8>,
+    pub(crate) answer: Vec<u8>,
     /// When the login has to be renewed.
     renew_at: Option<Instant>,
     /// When the login was last renewed.
@@ -328,92 +328,4 @@ async fn open(address: &str, settings: &Settings) -> std::io::Result<(Box<dyn St
     let stream = tls.connect(stream, address).await?;
     let certificates = stream.get_ref().1.peer_certificates().into_iter().flatten().map(|one| one.to_vec()).collect();
     Ok((Box::new(stream), certificates))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use ottla_wire::api_versions_response::{ApiVersion, ApiVersionsResponse};
-    use ottla_wire::describe_cluster_response::DescribeClusterBroker;
-    use ottla_wire::{DescribeClusterRequest, DescribeClusterResponse, ErrorCode, Writer};
-    use tokio::net::TcpListener;
-
-    /// Starts a broker that answers ApiVersions and then one DescribeCluster, with `count` brokers of 1000 bytes each.
-    async fn broker(count: usize) -> String {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap().to_string();
-        tokio::spawn(async move {
-            let (mut stream, _) = listener.accept().await.unwrap();
-            let key = DescribeClusterRequest::KEY;
-            let api = ApiVersion { api_key: key, min_version: 0, max_version: 0 };
-            let introduction = ApiVersionsResponse { api_keys: vec![api].into(), ..Default::default() };
-            let one = DescribeClusterBroker { host: "x".repeat(1000).into(), ..Default::default() };
-            let cluster = DescribeClusterResponse {
-                error_code: ErrorCode::None.into(),
-                brokers: vec![one; count].into(),
-                ..Default::default()
-            };
-            for number in 0..2 {
-                let length = stream.read_u32().await.unwrap() as usize;
-                stream.read_exact(&mut vec![0; length]).await.unwrap();
-                let mut writer = Writer::new();
-                writer.int32(number);
-                match number {
-                    0 => introduction.write(&mut writer, ottla_wire::exchange::API_VERSIONS).unwrap(),
-                    _ => {
-                        writer.unsigned_varint(0);
-                        cluster.write(&mut writer, 0).unwrap();
-                    }
-                }
-                let answer = writer.into_bytes();
-                stream.write_u32(answer.len() as u32).await.unwrap();
-                stream.write_all(&answer).await.unwrap();
-            }
-        });
-        address
-    }
-
-    #[tokio::test]
-    async fn pipelined_requests_do_not_time_out_while_the_broker_throttles() {
-        const THROTTLE: Duration = Duration::from_secs(100);
-        // With the small buffer, the writes stall too.
-        for (buffer_bytes, announced, is_answered) in
-            [(8, THROTTLE, true), (4096, THROTTLE, true), (8, Duration::ZERO, false), (4096, Duration::ZERO, false)]
-        {
-            let mut socket = Socket::connect(&broker(0).await, &Settings::default()).await.unwrap();
-            let (near, mut far) = tokio::io::duplex(buffer_bytes);
-            let _open = std::mem::replace(&mut socket.stream, Box::new(near));
-            tokio::time::pause();
-            let throttling = async {
-                loop {
-                    let mut request = vec![0; far.read_u32().await.unwrap() as usize];
-                    far.read_exact(&mut request).await.unwrap();
-                    far.write_u32(0).await.unwrap();
-                    tokio::time::sleep(THROTTLE).await;
-                }
-            };
-            let bounds = Bounds { version_max: 0, timeout: Duration::from_secs(10) };
-            let requests = vec![DescribeClusterRequest::default(); 3];
-            let result = tokio::select! {
-                result = socket.call_all(bounds, &requests, |_, _| Ok(announced)) => result,
-                never = throttling => never,
-            };
-            assert_eq!(result.is_ok(), is_answered, "{buffer_bytes} bytes: {result:?}");
-            tokio::time::resume();
-        }
-    }
-
-    #[tokio::test]
-    async fn an_answer_is_read_up_to_the_bound_and_leaves_no_large_buffer_behind() {
-        let settings = Settings { answer_bytes_max: 200_000, ..Settings::default() };
-        let mut socket = Socket::connect(&broker(190).await, &settings).await.unwrap();
-        let asked = socket.call(&DescribeClusterRequest::default()).await.unwrap();
-        assert_eq!(socket.answer::<DescribeClusterResponse<'_>>(asked).unwrap().brokers.len(), 190);
-        socket.rest();
-        assert_eq!(socket.answer.capacity(), 0);
-
-        let mut socket = Socket::connect(&broker(210).await, &settings).await.unwrap();
-        let refused = socket.call(&DescribeClusterRequest::default()).await.unwrap_err();
-        assert!(refused.to_string().contains("the limit is 200000"), "{refused}");
-    }
 }

@@ -120,7 +120,7 @@ fn read_identity(text: &[u8]) -> Result<Identity, TlsError> {
     Ok((chain, key))
 }
 
-fn certificates(text: &[u8], part: &'static str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+pub(crate) fn certificates(text: &[u8], part: &'static str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     CertificateDer::pem_slice_iter(&without_marks(text)).collect::<Result<_, _>>().map_err(|_| TlsError::Pem { part })
 }
 
@@ -132,16 +132,5 @@ fn without_marks(text: &[u8]) -> Vec<u8> {
 impl fmt::Debug for Tls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Tls(..)")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_certificate_after_a_byte_order_mark_is_not_skipped() {
-        let file = "\u{feff}-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----\n";
-        assert_eq!(certificates(file.repeat(2).as_bytes(), "authorities").unwrap().len(), 2);
     }
 }

@@ -328,7 +328,7 @@ fn rank(origin: Origin) -> u8 {
 }
 
 /// Returns the limit that the brokers' values below a level amount to.
-fn milliseconds(known: &[(String, Option<String>, Origin)], level: Origin) -> Option<i64> {
+pub(crate) fn milliseconds(known: &[(String, Option<String>, Origin)], level: Origin) -> Option<i64> {
     UNITS.iter().find_map(|(wanted, unit)| {
         let mut below = known.iter().filter(|(key, _, origin)| key == wanted && rank(level) < rank(*origin));
         Some(below.find_map(|(_, value, _)| value.as_ref())?.parse::<i64>().ok()?.saturating_mul(*unit))
@@ -350,38 +350,4 @@ fn read_told(answer: &Answer<'_>) -> Result<Told, ClientError> {
         Some((one.partition_index, (one.offset, one.removed_bytes.try_into().ok()?, one.log_bytes.try_into().ok()?)))
     });
     Ok(told.collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_finest_unit_of_the_brokers_retention_wins() {
-        let set = |unit: &str, value: &str, origin| (format!("log.retention.{unit}"), Some(value.to_owned()), origin);
-        let known = [
-            set("hours", "168", Origin::Default),
-            set("minutes", "2", Origin::Static),
-            set("ms", "7", Origin::ClusterDefault),
-        ];
-        let topic = Origin::Dynamic(ResourceType::Topic);
-        assert_eq!(
-            [0, 1, 2, 3].map(|count| milliseconds(&known[..count], topic)),
-            [None, Some(604_800_000), Some(120_000), Some(7)]
-        );
-        assert_eq!(milliseconds(&known, Origin::ClusterDefault), Some(120_000));
-    }
-
-    #[test]
-    fn a_preview_covers_only_what_it_has_announced() {
-        let cuts = |kept, soon, end| Cuts::from([(0, Cut { kept, soon, overdue: soon, end, ..Cut::default() })]);
-        assert!(still_describe(&cuts(100, 150, 1000), &cuts(150, 200, 1100)));
-        assert!(!still_describe(&cuts(100, 150, 1000), &cuts(151, 200, 1000)));
-        assert!(!still_describe(&cuts(10, 1000, 1000), &cuts(1000, 1000, 1000)));
-        assert!(still_describe(&cuts(900, 1000, 1000), &cuts(1100, 1200, 1200)));
-        assert!(!still_describe(&cuts(0, 0, 0), &cuts(5, 5, 5)));
-        assert!(!still_describe(&cuts(0, 0, 1000), &cuts(0, 1000, 1000)));
-        assert!(!still_describe(&cuts(10, 10, 1000), &cuts(10, 900, 1000)));
-        assert!(!still_describe(&Cuts::new(), &cuts(0, 0, 5)));
-    }
 }

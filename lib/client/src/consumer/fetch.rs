@@ -120,7 +120,7 @@ fn empty_answers<'a>(asked: impl Iterator<Item = &'a PartitionName>) -> Answers 
 
 /// Lists the partitions, rotated by `turn`. A broker fills its response in request order, so without rotation busy
 /// partitions would starve the last ones.
-fn topics(
+pub fn topics(
     positions: &BTreeMap<PartitionName, (Position, LeaderEpoch)>,
     turn: usize,
     has_epochs: bool,
@@ -167,23 +167,4 @@ pub(crate) fn found(partition: &PartitionData<'_>) -> Found {
     let removals = (0 <= removed_before).then_some((Offset(removed_before), partition.removal_stamp));
     let end = (0 <= end).then_some(Offset(end));
     Found::Batches(Fetched { bytes, aborted: aborted.collect(), end, removals, preferred_replica: None })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_partition_comes_first_in_its_turn() {
-        let names = [("a", 0), ("a", 1), ("b", 0), ("b", 1)].map(|(topic, partition)| (topic.to_owned(), partition));
-        let begin = (Position { offset: Offset::ZERO, last_epoch: LeaderEpoch::NONE }, LeaderEpoch(0));
-        let positions = names.iter().map(|name| (name.clone(), begin)).collect();
-        let first = |turn| {
-            let topics = topics(&positions, turn, true);
-            (topics[0].topic.to_string(), topics[0].partitions.iter().next().unwrap().partition)
-        };
-        let mut seen: Vec<PartitionName> = (0..4).map(first).collect();
-        seen.sort();
-        assert_eq!(seen, names);
-    }
 }

@@ -18,7 +18,7 @@ const VERSION: i16 = 0;
 
 /// Assigns partitions to members. Each topic is split into equal ranges in the order of member ids, and the first
 /// members get one extra partition each if there is a remainder.
-pub(super) fn assign(
+pub fn assign(
     members: &BTreeMap<String, BTreeSet<String>>,
     partition_count: impl Fn(&str) -> usize,
 ) -> BTreeMap<String, BTreeSet<PartitionName>> {
@@ -40,26 +40,26 @@ pub(super) fn assign(
 }
 
 /// Encodes a member's subscribed topics.
-pub(super) fn write_subscription(topics: &BTreeSet<String>) -> Result<Vec<u8>, WireError> {
+pub fn write_subscription(topics: &BTreeSet<String>) -> Result<Vec<u8>, WireError> {
     let topics = topics.iter().map(Into::into).collect();
     write(&ConsumerProtocolSubscription { topics, ..ConsumerProtocolSubscription::default() })
 }
 
 /// Decodes a member's subscribed topics.
-pub(super) fn read_subscription(bytes: &[u8]) -> Result<BTreeSet<String>, WireError> {
+pub fn read_subscription(bytes: &[u8]) -> Result<BTreeSet<String>, WireError> {
     let subscription: ConsumerProtocolSubscription<'_> = read(bytes)?;
     Ok(subscription.topics.iter().map(|topic| topic.into_owned()).collect())
 }
 
 /// Encodes a member's assignment.
-pub(super) fn write_assignment(partitions: &BTreeSet<PartitionName>) -> Result<Vec<u8>, WireError> {
+pub fn write_assignment(partitions: &BTreeSet<PartitionName>) -> Result<Vec<u8>, WireError> {
     let topics = numbers_by_topic(partitions).into_iter();
     let topics = topics.map(|(topic, numbers)| TopicPartition { topic: topic.into(), partitions: numbers.into() });
     write(&ConsumerProtocolAssignment { assigned_partitions: topics.collect(), user_data: None })
 }
 
 /// Decodes a member's assignment. Empty input is an empty assignment.
-pub(crate) fn read_assignment(bytes: &[u8]) -> Result<BTreeSet<PartitionName>, WireError> {
+pub fn read_assignment(bytes: &[u8]) -> Result<BTreeSet<PartitionName>, WireError> {
     if bytes.is_empty() {
         return Ok(BTreeSet::new());
     }
@@ -83,49 +83,4 @@ fn read<'a, Data: Message<'a>>(bytes: &'a [u8]) -> Result<Data, WireError> {
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?.min(Data::VERSION_MAX);
     Data::read(&mut reader, version)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn topics(names: &str) -> BTreeSet<String> {
-        names.split(' ').map(str::to_owned).collect()
-    }
-
-    /// Returns the partitions of each member, as `member: topic-partition …`.
-    fn assigned(members: &[(&str, &str)]) -> Vec<String> {
-        let members = members.iter().map(|(member, names)| ((*member).to_owned(), topics(names))).collect();
-        let counts = BTreeMap::from([("five", 5), ("two", 2)]);
-        let assigned = assign(&members, |topic| counts.get(topic).copied().unwrap_or(0));
-        let line = |(member, partitions): (String, BTreeSet<PartitionName>)| {
-            let names: Vec<_> = partitions.iter().map(|(topic, partition)| format!("{topic}-{partition}")).collect();
-            format!("{member}: {}", names.join(" "))
-        };
-        assigned.into_iter().map(line).collect()
-    }
-
-    #[test]
-    fn members_get_ranges_of_each_topic() {
-        assert_eq!(
-            assigned(&[("b", "five two"), ("a", "five two absent"), ("c", "five")]),
-            ["a: five-0 five-1 two-0", "b: five-2 five-3 two-1", "c: five-4"]
-        );
-        assert_eq!(assigned(&[("a", "two"), ("b", "two"), ("c", "two")]), ["a: two-0", "b: two-1", "c: "]);
-    }
-
-    #[test]
-    fn the_bytes_are_those_of_javas_consumer_protocol() {
-        let subscription = [&[0, 0, 0, 0, 0, 1, 0, 1][..], b"t", &[255; 4]].concat();
-        assert_eq!(write_subscription(&topics("t")).unwrap(), subscription);
-        assert_eq!(read_subscription(&subscription).unwrap(), topics("t"));
-        let newer = [&[0, 99][..], &subscription[2..], &[0, 0, 0, 0, 255, 255, 255, 255, 255, 255, 7]].concat();
-        assert_eq!(read_subscription(&newer).unwrap(), topics("t"));
-
-        let partitions = BTreeSet::from([("t".to_owned(), 3)]);
-        let assignment = [&[0, 0, 0, 0, 0, 1, 0, 1][..], b"t", &[0, 0, 0, 1, 0, 0, 0, 3], &[255; 4]].concat();
-        assert_eq!(write_assignment(&partitions).unwrap(), assignment);
-        assert_eq!(read_assignment(&assignment).unwrap(), partitions);
-        assert_eq!(read_assignment(&[]).unwrap(), BTreeSet::new());
-    }
 }

@@ -49,7 +49,7 @@ impl Partitioning {
 
 /// Chooses partitions, rotating among them for records without a key.
 #[derive(Debug)]
-pub(crate) struct Partitioner {
+pub struct Partitioner {
     pub(crate) partitioning: Partitioning,
     turn: usize,
     /// The partition that records without a key go to now, and their bytes so far.
@@ -58,12 +58,12 @@ pub(crate) struct Partitioner {
 
 impl Partitioner {
     /// Starts the rotation at `turn`, so that producers do not all fill the same partition first.
-    pub(crate) fn new(turn: usize) -> Partitioner {
+    pub fn new(turn: usize) -> Partitioner {
         Partitioner { partitioning: Partitioning::default(), turn, batch: None }
     }
 
     /// Returns the partition of a record. `partitions` must not be empty.
-    pub(crate) fn choose(&mut self, record: &NewRecord, partitions: &Partitions, batch_bytes_max: usize) -> i32 {
+    pub fn choose(&mut self, record: &NewRecord, partitions: &Partitions, batch_bytes_max: usize) -> i32 {
         if let Some(partition) = record.partition {
             return partition;
         }
@@ -91,7 +91,7 @@ impl Partitioner {
     }
 
     /// Lets the next record without a key begin in another partition.
-    pub(crate) fn end_batch(&mut self) {
+    pub fn end_batch(&mut self) {
         self.batch = None;
     }
 }
@@ -111,7 +111,7 @@ pub(crate) fn record_bytes(record: &NewRecord) -> usize {
 }
 
 /// Computes the 32-bit MurmurHash2 with the seed of Kafka's Java client.
-fn murmur2(bytes: &[u8]) -> i32 {
+pub fn murmur2(bytes: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const M: u32 = 0x5bd1_e995;
     const R: u32 = 24;
@@ -134,41 +134,4 @@ fn murmur2(bytes: &[u8]) -> i32 {
 /// Computes the 32-bit FNV-1a, which Sarama takes as a signed number.
 fn fnv1a(bytes: &[u8]) -> i32 {
     bytes.iter().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193)) as i32
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::metadata::Leader;
-    use ottla_vocabulary::LeaderEpoch;
-
-    #[test]
-    fn keys_hash_as_in_java() {
-        // From the tests of Kafka's `Utils.murmur2`.
-        for (text, hash) in [
-            ("21", -973_932_308),
-            ("foobar", -790_332_482),
-            ("a-little-bit-long-string", -985_981_536),
-            ("a-little-bit-longer-string", -1_486_304_829),
-            ("lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8", -58_897_971),
-            ("abc", 479_470_107),
-        ] {
-            assert_eq!(murmur2(text.as_bytes()), hash, "{text}");
-        }
-    }
-
-    #[test]
-    fn records_without_a_key_fill_a_batch_and_avoid_partitions_without_a_leader() {
-        let leaders = [NodeId(1), NodeId::NONE, NodeId(1)].map(|node| Leader { node, epoch: LeaderEpoch(0) });
-        let partitions = (0..).zip(leaders).collect();
-        let record = NewRecord { value: Some(vec![0; 76]), ..NewRecord::default() };
-        let mut partitioner = Partitioner::new(0);
-        let chosen: Vec<i32> = (0..6).map(|_| partitioner.choose(&record, &partitions, 200)).collect();
-        assert_eq!(chosen, [2, 2, 0, 0, 2, 2]);
-        partitioner.choose(&record, &partitions, 200);
-        partitioner.end_batch();
-        assert_eq!(partitioner.choose(&record, &partitions, 200), 2);
-        let keyed = NewRecord { key: Some(b"foobar".to_vec()), ..record };
-        assert_eq!(partitioner.choose(&keyed, &partitions, 200), (-790_332_482 & i32::MAX) % 3);
-    }
 }

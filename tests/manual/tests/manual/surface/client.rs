@@ -84,6 +84,7 @@ fn only_changes_that_can_break_a_caller_lose_a_fact() {
         ("next(&self);", "next(&self); fn provided() {}", false),
         ("next(&self);", "next(&self); fn required();", true),
         ("pub use", "use", true),
+        ("pub use", "#[doc(hidden)] pub use", true),
         ("pub async", "pub(crate) async", true),
         ("async ", "", true),
         ("&self, ", "&mut self, ", true),

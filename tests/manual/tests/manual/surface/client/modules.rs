@@ -180,9 +180,11 @@ pub(super) fn crate_name(folder: &str) -> String {
     format!("ottla_{}", folder.rsplit('/').next().unwrap())
 }
 
-/// Returns whether other crates can use an item.
+/// Returns whether an item is in the documented API.
 pub(super) fn is_public(visibility: &Visibility, attributes: &[Attribute]) -> bool {
-    matches!(visibility, Visibility::Public(_)) && is_shipped(attributes)
+    let is_hidden =
+        |attribute: &Attribute| attribute.meta.to_token_stream().to_string().replace(' ', "") == "doc(hidden)";
+    matches!(visibility, Visibility::Public(_)) && is_shipped(attributes) && !attributes.iter().any(is_hidden)
 }
 
 /// These crates have no features, so every condition selects tests.
