@@ -19,4 +19,4 @@ pub(crate) mod cost;
 mod forward;
 
 mod controller;
-mod refusals;
+pub(crate) mod refusals;

@@ -36,3 +36,13 @@ pub use dispatch::cost::{Cost, REPORTS, has_node_client_id};
 pub use dispatch::wide::{ENTRY_BYTES, Purpose};
 pub use handlers::produce::{expects_no_response, is_produce};
 pub use handlers::sasl::{self, PendingLogin, Session, Step};
+
+/// The parts whose tests need more than the requests to a single node can show.
+#[doc(hidden)]
+pub mod internals {
+    pub use crate::call::Head;
+    pub use crate::call::topics::distinct_partitions;
+    pub use crate::dispatch::refusals::REFUSABLE_KEYS;
+    pub use crate::handlers::envelope::{client_of, is_forwarded, unwrap_response, wrap};
+    pub use crate::handlers::group::list::merge_lists;
+}

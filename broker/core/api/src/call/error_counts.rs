@@ -36,7 +36,7 @@ impl ErrorCounts {
     }
 
     /// Counts the codes in the controller's response to a forwarded request. Returns `None` if it is malformed.
-    pub(crate) fn of_forwarded(api: ApiKey, version: i16, frame: &[u8]) -> Option<ErrorCounts> {
+    pub fn of_forwarded(api: ApiKey, version: i16, frame: &[u8]) -> Option<ErrorCounts> {
         let mut reader = Reader::new(frame);
         ResponseHeader::read_frame(&mut reader, api, version).ok()?;
         macro_rules! read_one_of {

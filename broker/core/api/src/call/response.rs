@@ -11,15 +11,15 @@ use super::error_counts::{CountErrors, ErrorCounts};
 /// The fields of a request header that the response needs. It does not borrow the frame, so the response can be built
 /// later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Head {
+pub struct Head {
     /// The API.
-    pub(crate) api: ApiKey,
+    pub api: ApiKey,
     /// The API version.
-    pub(crate) version: i16,
+    pub version: i16,
     /// The correlation id.
-    pub(crate) correlation_id: i32,
+    pub correlation_id: i32,
     /// The throttle time. It is sent in the response, and enforced by muting the connection for that long.
-    pub(crate) throttle_ms: u32,
+    pub throttle_ms: u32,
 }
 
 /// A complete response, including its four-byte length prefix.

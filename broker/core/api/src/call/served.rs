@@ -116,15 +116,3 @@ pub fn is_served(api: ApiKey, role: ListenerRole) -> bool {
 pub fn is_version_served(api: ApiKey, version: i16) -> bool {
     api.serves(version) && version <= api.advertised_max()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_table_is_in_order_and_old_produce_is_advertised_but_not_served() {
-        assert!(SERVED.is_sorted());
-        assert!(!is_version_served(ApiKey::Produce, 2) && ApiKey::Produce.advertised_min() == 0);
-        assert!(!is_version_served(ApiKey::InitProducerId, 6), "two-phase commit is not stable");
-    }
-}

@@ -3,7 +3,7 @@
 //! Authorization comes before the lookup, so an unauthorized peer cannot tell whether a topic name exists.
 
 use std::cmp::Ordering;
-use std::iter::Peekable;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_metadata::image::{Broker, Topic};
@@ -59,44 +59,25 @@ pub(crate) fn charge_name(name: &str, partitions: usize, budget: &mut Budget) ->
     budget.charge::<u8>(name.len().saturating_sub(TopicName::LENGTH_MAX).saturating_mul(partitions))
 }
 
-/// Whether a name is repeated in a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Occurrence {
-    Only,
-    FirstOfMany,
-    Again,
-}
-
-/// Classifies each name as unique or repeated. Sorts indexes instead of building a set, because a request can list very
-/// many names.
-pub(crate) fn occurrences<T>(all: &[T], name: impl Fn(&T) -> &str) -> Vec<Occurrence> {
-    let mut places: Vec<usize> = (0..all.len()).collect();
-    places.sort_by(|a, b| name(&all[*a]).cmp(name(&all[*b])));
-    let mut found = vec![Occurrence::Only; all.len()];
-    for same in places.chunk_by(|a, b| name(&all[*a]) == name(&all[*b])) {
-        // The sort is stable, so `first` is the earliest occurrence.
-        if let [first, again @ ..] = same
-            && !again.is_empty()
-        {
-            found[*first] = Occurrence::FirstOfMany;
-            again.iter().for_each(|place| found[*place] = Occurrence::Again);
+/// Keeps the first element of each name, with whether the name occurs again.
+pub(crate) fn once_by_name<T, K: Ord>(all: impl Iterator<Item = T>, name: impl Fn(&T) -> K) -> Vec<(T, bool)> {
+    let (mut firsts, mut places) = (Vec::new(), BTreeMap::new());
+    for one in all {
+        let place = *places.entry(name(&one)).or_insert(firsts.len());
+        match firsts.get_mut(place) {
+            Some((_, is_repeated)) => *is_repeated = true,
+            None => firsts.push((one, false)),
         }
     }
-    found
+    firsts
 }
 
 /// Removes repeated elements, keeping the first of each in order. A name takes a few bytes and its description can be
 /// large, so answering repeats would make the response quadratic in the size of the request.
 pub(crate) fn once<T>(mut all: Vec<T>, compare: impl Fn(&T, &T) -> Ordering) -> Vec<T> {
-    if 2 <= all.len() {
-        let mut is_again = repeated(&all, compare).into_iter();
-        all.retain(|_| !is_again.next().unwrap_or(false));
+    if all.len() < 2 {
+        return all;
     }
-    all
-}
-
-/// Returns, for each element, whether an equal one precedes it.
-pub(crate) fn repeated<T>(all: &[T], compare: impl Fn(&T, &T) -> Ordering) -> Vec<bool> {
     // A frame is smaller than 2 GiB, so the count fits.
     let mut places: Vec<u32> = (0..all.len() as u32).collect();
     let order = |a: &u32, b: &u32| compare(&all[*a as usize], &all[*b as usize]);
@@ -105,54 +86,21 @@ pub(crate) fn repeated<T>(all: &[T], compare: impl Fn(&T, &T) -> Ordering) -> Ve
     for same in places.chunk_by(|a, b| order(a, b).is_eq()) {
         same.iter().skip(1).for_each(|place| is_again[*place as usize] = true);
     }
-    is_again
+    let mut is_again = is_again.into_iter();
+    all.retain(|_| !is_again.next().unwrap_or(false));
+    all
 }
 
-/// The partitions of a request, each with the position of its topic in the request.
-#[derive(Debug)]
-pub(crate) struct Asked {
-    all: Vec<(u32, i32)>,
-}
-
-impl Asked {
-    /// Creates an empty list with room for `count` partitions.
-    pub(crate) fn with_capacity(count: usize) -> Asked {
-        Asked { all: Vec::with_capacity(count) }
-    }
-
-    /// Adds the partitions of one topic.
-    pub(crate) fn add(&mut self, topic: usize, partitions: &Array<'_, i32>) {
-        // A frame is smaller than 2 GiB, so the position fits.
-        self.all.extend(partitions.iter().map(|index| (topic as u32, index)));
-    }
-
-    /// Removes repeated partitions, including those under a repeated topic. `compare` orders the topics at two
-    /// positions.
-    pub(crate) fn once(self, compare: impl Fn(usize, usize) -> Ordering) -> DistinctPartitions {
-        // Names can be 32 KiB long, so topics are ranked first instead of being compared for each partition.
-        let mut places: Vec<usize> = self.all.chunk_by(|a, b| a.0 == b.0).map(|same| same[0].0 as usize).collect();
-        places.sort_unstable_by(|a, b| compare(*a, *b));
-        let mut ranks = vec![0_usize; places.iter().max().map_or(0, |last| last + 1)];
-        for (rank, same) in places.chunk_by(|a, b| compare(*a, *b).is_eq()).enumerate() {
-            same.iter().for_each(|place| ranks[*place] = rank);
-        }
-        let order = |a: &(u32, i32), b: &(u32, i32)| (ranks[a.0 as usize], a.1).cmp(&(ranks[b.0 as usize], b.1));
-        DistinctPartitions { left: once(self.all, order).into_iter().peekable() }
-    }
-}
-
-/// The distinct partitions of a request, to be consumed topic by topic.
-#[derive(Debug)]
-pub(crate) struct DistinctPartitions {
-    left: Peekable<std::vec::IntoIter<(u32, i32)>>,
-}
-
-impl DistinctPartitions {
-    /// Takes the partitions of the topic at this position. Positions must be passed in ascending order.
-    pub(crate) fn of_topic(&mut self, place: usize) -> impl Iterator<Item = PartitionIndex> {
-        std::iter::from_fn(move || self.left.next_if(|(topic, _)| *topic as usize == place))
-            .map(|(_, index)| PartitionIndex(index))
-    }
+/// Removes repeated partitions, including those under a repeated topic. Names can be 32 KiB long, so they are not compared
+/// for each partition.
+pub fn distinct_partitions<'a, K: Clone + Ord>(
+    topics: impl Iterator<Item = (K, Array<'a, i32>)>,
+) -> impl Iterator<Item = (K, Vec<PartitionIndex>)> {
+    let mut seen = BTreeMap::<K, BTreeSet<i32>>::new();
+    topics.map(move |(topic, partitions)| {
+        let seen = seen.entry(topic.clone()).or_default();
+        (topic, partitions.iter().filter(|index| seen.insert(*index)).map(PartitionIndex).collect())
+    })
 }
 
 /// The client id with which Kafka's own tools may write to internal topics.
@@ -196,45 +144,4 @@ pub(crate) fn live_brokers<'a>(context: &Context<'a>) -> impl Iterator<Item = Re
     let context = *context;
     let brokers = context.view.image.cluster.brokers.values().filter(|broker| !broker.fenced);
     brokers.filter_map(move |broker| endpoint_of(&context, broker))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_first_occurrence_is_distinguished_from_repeats() {
-        let found = occurrences(&["b", "a", "b", "c", "b"], |name| name);
-        use Occurrence::{Again, FirstOfMany, Only};
-        assert_eq!(found, vec![FirstOfMany, Only, Again, Only, Again]);
-    }
-
-    #[test]
-    fn repeats_are_removed_and_the_order_is_kept() {
-        let found = once(vec!["b", "a", "b", "c", "b", "a"], Ord::cmp);
-        assert_eq!(found, vec!["b", "a", "c"]);
-
-        let mut asked = Asked::with_capacity(6);
-        asked.add(0, &vec![1, 0, 1].into());
-        asked.add(1, &vec![1].into());
-        asked.add(2, &vec![1, 2].into());
-        let compare = |one: usize, other: usize| ["a", "b", "a"][one].cmp(["a", "b", "a"][other]);
-        let mut found = asked.once(compare);
-        let found: Vec<Vec<i32>> = (0..3).map(|place| found.of_topic(place).map(|index| index.0).collect()).collect();
-        assert_eq!(found, [vec![1, 0], vec![1], vec![2]]);
-    }
-
-    #[test]
-    fn names_are_not_compared_for_each_partition() {
-        let comparisons = std::cell::Cell::new(0);
-        let mut asked = Asked::with_capacity(2000);
-        asked.add(0, &vec![1; 1000].into());
-        asked.add(1, &vec![1; 1000].into());
-        let compare = |one: usize, other: usize| {
-            comparisons.set(comparisons.get() + 1);
-            one.cmp(&other)
-        };
-        assert_eq!(asked.once(compare).of_topic(0).count(), 1);
-        assert!(comparisons.get() < 10);
-    }
 }

@@ -132,8 +132,8 @@ impl Refusing<'_> {
 /// Defines the table. The items of a response without a throttle time are in square brackets.
 macro_rules! refusals {
     ($($request:ident => $response:ident $({ $($throttled:tt)* })? $([ $($unthrottled:tt)* ])?;)*) => {
-        #[cfg(test)]
-        const KEYS: &[i16] = &[$(ottla_wire::$request::KEY),*];
+        /// The keys of the APIs in the table.
+        pub const REFUSABLE_KEYS: &[i16] = &[$(ottla_wire::$request::KEY),*];
 
         /// Reads a request to its end. Returns `None` if it is malformed, or if the table lacks its API.
         pub(super) fn walk(api: ApiKey, version: i16, body: &mut Reader<'_>) -> Option<()> {
@@ -324,27 +324,4 @@ refusals! {
             topics in topics { name = name, partitions in partition_indexes { partition_index: self, error_code } }
         }
     ];
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::call::served::SERVED;
-
-    #[test]
-    fn every_api_with_arrays_is_in_the_table() {
-        use ApiKey::*;
-        let counted_elsewhere = [Envelope, Produce];
-        #[rustfmt::skip]
-        let without_arrays = [
-            AddOffsetsToTxn, AllocateProducerIds, ApiVersions, DescribeAcls, DescribeCluster, EndTxn,
-            ExpireDelegationToken, GetTelemetrySubscriptions, Heartbeat, InitProducerId, ListConfigResources,
-            PushTelemetry, RemoveRaftVoter, RenewDelegationToken, SaslAuthenticate, SaslHandshake, UnregisterBroker,
-            UnregisterController,
-        ];
-        for api in SERVED {
-            let is_exempt = counted_elsewhere.contains(api) || without_arrays.contains(api);
-            assert_eq!(KEYS.contains(&api.key()), !is_exempt, "{api:?}");
-        }
-    }
 }

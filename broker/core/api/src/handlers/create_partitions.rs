@@ -8,8 +8,9 @@ use ottla_metadata::decide::create_partitions::decide_create_partitions;
 use ottla_wire::create_partitions_response::CreatePartitionsTopicResult;
 use ottla_wire::{CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode};
 
-use crate::call::topics::{self, Occurrence};
-use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, error_fields, millis};
+use crate::call::{
+    Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, error_fields, millis, topics,
+};
 
 /// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 3;
@@ -19,19 +20,12 @@ pub(crate) fn handle(
     context: &Context<'_>,
     request: &CreatePartitionsRequest<'_>,
 ) -> Result<Decided, Failure> {
-    let all: Vec<_> = request.topics.iter().collect();
-    let occurrences = topics::occurrences(&all, |topic| &topic.name);
     let mut refused: Vec<(String, Refusal)> = Vec::new();
     let mut topics = Vec::new();
-    for (topic, occurrence) in all.into_iter().zip(occurrences) {
-        if occurrence != Occurrence::Only {
-            if occurrence == Occurrence::FirstOfMany {
-                let refusal = Refusal::new(ErrorCode::InvalidRequest, "Duplicate topic name.");
-                refused.push((topic.name.into_owned(), refusal));
-            }
-            continue;
-        }
-        if context.allows(Operation::Alter, Resource::Topic(&topic.name)) {
+    for (topic, is_repeated) in topics::once_by_name(request.topics.iter(), |topic| topic.name.clone()) {
+        if is_repeated {
+            refused.push((topic.name.into_owned(), Refusal::new(ErrorCode::InvalidRequest, "Duplicate topic name.")));
+        } else if context.allows(Operation::Alter, Resource::Topic(&topic.name)) {
             topics.push(topic);
         } else {
             refused.push((topic.name.into_owned(), Refusal::silent(ErrorCode::TopicAuthorizationFailed)));

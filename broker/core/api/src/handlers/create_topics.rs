@@ -12,8 +12,7 @@ use ottla_metadata::decide::protection::is_reserved;
 use ottla_wire::create_topics_response::CreatableTopicResult;
 use ottla_wire::{CreateTopicsRequest, CreateTopicsResponse, ErrorCode};
 
-use crate::call::topics::{self, Occurrence};
-use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, millis};
+use crate::call::{Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, millis, topics};
 
 /// The first version in which a client over its mutation quota is refused.
 const STRICT_QUOTA: i16 = 6;
@@ -27,16 +26,11 @@ pub(crate) fn handle(
     context: &Context<'_>,
     request: &CreateTopicsRequest<'_>,
 ) -> Result<Decided, Failure> {
-    let all: Vec<_> = request.topics.iter().collect();
-    let occurrences = topics::occurrences(&all, |topic| &topic.name);
     let may_create_all = context.allows_quietly(Operation::Create, Resource::Cluster);
     let (mut topics, mut results, mut hidden) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for (topic, occurrence) in all.into_iter().zip(occurrences) {
-        if occurrence != Occurrence::Only {
-            if occurrence == Occurrence::FirstOfMany {
-                let message = "Duplicate topic name.";
-                results.push(refused(&topic.name, Refusal::new(ErrorCode::InvalidRequest, message)));
-            }
+    for (topic, is_repeated) in topics::once_by_name(request.topics.iter(), |topic| topic.name.clone()) {
+        if is_repeated {
+            results.push(refused(&topic.name, Refusal::new(ErrorCode::InvalidRequest, "Duplicate topic name.")));
             continue;
         }
         let resource = Resource::Topic(&topic.name);

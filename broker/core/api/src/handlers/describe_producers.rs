@@ -12,22 +12,19 @@ use ottla_wire::describe_producers_request::TopicRequest;
 use ottla_wire::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
 use ottla_wire::{DescribeProducersRequest, DescribeProducersResponse, ErrorCode};
 
-use crate::call::topics::{self, Asked};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork};
+use crate::call::{
+    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork, topics,
+};
 
 pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &DescribeProducersRequest<'a>) -> Answered {
-    let names: Vec<Cow<'a, str>> = request.topics.iter().map(|topic| topic.name).collect();
-    let count = request.topics.iter().map(|topic| topic.partition_indexes.len()).sum();
-    let mut asked = Asked::with_capacity(count);
-    request.topics.iter().enumerate().for_each(|(place, topic)| asked.add(place, &topic.partition_indexes));
-    let mut partitions = asked.once(|one, other| names[one].cmp(&names[other]));
+    let named = request.topics.iter().map(|topic| (topic.name, topic.partition_indexes));
     let mut topics = Vec::new();
-    for (place, name) in names.into_iter().enumerate() {
+    for (name, partitions) in topics::distinct_partitions(named) {
         let known = match TopicName::new(&name) {
             Ok(_) => topics::of_name(context, Operation::Read, &name),
             Err(_) => Err(ErrorCode::InvalidTopicException),
         };
-        let works = partitions.of_topic(place).map(|index| {
+        let works = partitions.into_iter().map(|index| {
             let work = known.and_then(|found| topics::has_partition(found, index));
             PartitionWork { index, work }
         });

@@ -27,7 +27,7 @@ const PRINCIPAL_VERSION: i16 = 0;
 const PASSWORD_FIELD: [u8; 4] = [1, 0x90, 0x4e, 8];
 
 /// Returns whether the API is forwarded: clients send it to brokers, but only the active controller can answer it.
-pub(crate) fn is_forwarded(api: ApiKey) -> bool {
+pub fn is_forwarded(api: ApiKey) -> bool {
     matches!(
         api,
         ApiKey::CreateTopics
@@ -55,7 +55,7 @@ pub(crate) fn is_forwarded(api: ApiKey) -> bool {
 }
 
 /// Wraps a client's request.
-pub(crate) fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
+pub fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
     let principal = DefaultPrincipalData {
         r#type: client.principal.kind().into(),
         name: client.principal.name().into(),
@@ -84,7 +84,7 @@ pub(crate) fn wrap<'a>(client: &Peer, frame: &'a [u8]) -> EnvelopeRequest<'a> {
 }
 
 /// Unwraps the response. Returns `None` if the other node is no longer the active controller.
-pub(crate) fn unwrap_response(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer> {
+pub fn unwrap_response(response: &EnvelopeResponse<'_>, head: Head) -> Option<Answer> {
     match (ErrorCode::from_code(response.error_code), &response.response_data) {
         (ErrorCode::NotController, _) => None,
         (ErrorCode::None, Some(data)) => {
@@ -165,7 +165,7 @@ pub(crate) fn handle(
 }
 
 /// Returns the client whose request was forwarded.
-fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, WireError> {
+pub fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, WireError> {
     let bytes = request.request_principal.as_deref().unwrap_or_default();
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?;
@@ -194,57 +194,4 @@ fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, WireE
         is_forwarded: true,
         ..Peer::new(principal, SocketAddr::new(address, 0), Arc::clone(&broker.listener))
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_wire::frame::response_frame;
-
-    use super::*;
-    use crate::call::served::SERVED;
-    use crate::call::{Listener, ListenerRole};
-
-    #[test]
-    fn the_controller_learns_which_password_a_client_has_used() {
-        let listener = Arc::new(Listener { name: "A".to_owned(), role: ListenerRole::Broker });
-        let peer = Peer::new(Principal::new("User", "carol"), ([127, 0, 0, 1], 1).into(), listener);
-        for password in [None, Some(PasswordStamp(0)), Some(PasswordStamp(u64::MAX - 7))] {
-            let client = Peer { proof: password.map_or(Proof::Principal, Proof::Password), ..peer.clone() };
-            let received = client_of(&peer, &wrap(&client, b"")).unwrap();
-            assert_eq!((received.password(), received.principal), (password, client.principal));
-        }
-    }
-
-    #[test]
-    fn every_forwarded_response_is_counted_and_gets_the_larger_throttle_time() {
-        let mut checked = vec![ApiKey::DescribeQuorum];
-        macro_rules! check {
-            ($($response:ident)*) => {$({
-                use ottla_wire::$response as Response;
-                let api = ApiKey::from_key(Response::KEY).unwrap();
-                checked.push(api);
-                for version in Response::VERSION_MIN..=Response::VERSION_MAX {
-                    let with = |throttle_time_ms| {
-                        let mut response = Response::default();
-                        response.throttle_time_ms = throttle_time_ms;
-                        response_frame(&response, version, 5).unwrap().into_bytes()
-                    };
-                    assert!(ErrorCounts::of_forwarded(api, version, &with(0)[4..]).is_some(), "{api:?}");
-                    for (controller, broker) in [(900, 30), (30, 900)] {
-                        let (mut bytes, head) = (with(controller), Head { api, version, correlation_id: 5, throttle_ms: broker });
-                        assert_eq!((merge_throttle(head, &mut bytes[4..]), bytes), (900, with(900)), "{head:?}");
-                    }
-                }
-            })*};
-        }
-        check!(
-            CreateTopicsResponse DeleteTopicsResponse CreateAclsResponse DeleteAclsResponse CreatePartitionsResponse
-            AlterConfigsResponse IncrementalAlterConfigsResponse AlterClientQuotasResponse UpdateFeaturesResponse
-            AlterUserScramCredentialsResponse CreateDelegationTokenResponse RenewDelegationTokenResponse
-            ExpireDelegationTokenResponse AddRaftVoterResponse RemoveRaftVoterResponse ElectLeadersResponse
-            AlterPartitionReassignmentsResponse ListPartitionReassignmentsResponse UnregisterBrokerResponse
-            UnregisterControllerResponse
-        );
-        assert!(SERVED.iter().all(|api| is_forwarded(*api) == checked.contains(api)));
-    }
 }

@@ -146,18 +146,3 @@ fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<ListedOffset>>>) 
     });
     context.head.encode(&ListOffsetsResponse { throttle_time_ms: context.head.throttle(), topics: topics.collect() })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn special_timestamps_come_with_their_versions() {
-        assert_eq!(spec_of(1, -1), Ok(OffsetSpec::Latest));
-        assert_eq!(spec_of(6, -3), Err(ErrorCode::UnsupportedVersion));
-        assert_eq!(spec_of(7, -3), Ok(OffsetSpec::MaxTimestamp));
-        assert_eq!(spec_of(11, -6), Ok(OffsetSpec::EarliestPendingUpload));
-        assert_eq!(spec_of(11, -7), Err(ErrorCode::UnsupportedVersion));
-        assert_eq!(spec_of(1, 5), Ok(OffsetSpec::Time(Timestamp(5))));
-    }
-}

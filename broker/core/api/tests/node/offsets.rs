@@ -125,6 +125,28 @@ fn the_offsets_of_a_deleted_topic_do_not_apply_to_its_successor() {
 }
 
 #[test]
+fn offsets_may_be_kept_for_years() {
+    const DAY_MS: i64 = 24 * 3_600_000;
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = world(folder.path(), 1, "offsets.retention.minutes=2\noffsets.retention.check.interval.ms=10000");
+    let groups = [("default", -1), ("zero", 0), ("year", 365 * DAY_MS), ("longest", i64::MAX)];
+    for (group, retention_time_ms) in groups {
+        commit_as(&mut world, &OffsetCommitRequest { retention_time_ms, ..request(group, 0) }, 4);
+    }
+    let offsets = |world: &mut World| groups.map(|(group, _)| committed(world, group, Some(0))[0]);
+    world.pass(30_000);
+    assert_eq!(offsets(&mut world), [5, -1, 5, 5]);
+    world.pass(120_000);
+    assert_eq!(offsets(&mut world), [-1, -1, 5, 5]);
+    for (days, of_year) in [(364, 5), (1, -1)] {
+        world.runtime.set_wall(Timestamp(world.now.wall.0 + days * DAY_MS));
+        // The new time is trusted after an hour.
+        world.pass(3_660_000);
+        assert_eq!(offsets(&mut world), [-1, -1, of_year, 5]);
+    }
+}
+
+#[test]
 fn offsets_do_not_expire_for_an_hour_after_the_wall_clock_jumps() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = world(folder.path(), 1, "offsets.retention.check.interval.ms=10000");

@@ -5,16 +5,17 @@ mod trash;
 
 use std::path::Path;
 
-use ottla_vocabulary::Timestamp;
+use ottla_vocabulary::{PartitionIndex, Timestamp, TopicId};
+use ottla_wire::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
-    DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode, ListTransactionsRequest,
-    ListTransactionsResponse, WriteTxnMarkersResponse,
+    AddPartitionsToTxnRequest, DescribeTransactionsRequest, DescribeTransactionsResponse, ErrorCode,
+    ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersResponse,
 };
 
 use self::client::*;
 use crate::configs;
-use crate::world::{World, read};
+use crate::world::{World, read, reply};
 
 const CONFIG: &str = "offsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1\n";
 const OK: ErrorCode = ErrorCode::None;
@@ -295,4 +296,30 @@ fn producers_do_not_expire_for_an_hour_after_the_wall_clock_jumps() {
     assert_eq!(state(&world), (1, true));
     world.pass(3_600_000);
     assert_eq!(state(&world), (0, false));
+}
+
+/// Only a broker's request implies epoch bumps, with which adding a partition again writes no record.
+#[test]
+fn brokers_are_recognized_by_their_client_ids() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = begin(folder.path(), "");
+    let producer = Producer::init(&mut world, "copier", true, 60_000);
+    let transaction = AddPartitionsToTxnTransaction {
+        transactional_id: "copier".into(),
+        producer_id: producer.id,
+        producer_epoch: producer.epoch,
+        verify_only: false,
+        topics: producer.add_request(&[TOPIC]).v3_and_below_topics,
+    };
+    let request = AddPartitionsToTxnRequest { transactions: vec![transaction].into(), ..Default::default() };
+    world.ask(&request, 4);
+    let topic = TopicId(world.topic_id("__transaction_state"));
+    let log = world.node.replicas.get(topic, PartitionIndex(0)).unwrap();
+    let mut is_broker = |client_id| {
+        let end = log.log_end();
+        reply(world.send_frame(&request_frame(&request, 4, 5, Some(client_id)).unwrap().into_bytes()[4..]));
+        log.log_end() == end
+    };
+    assert_eq!(["ottla-0", "AddPartitionsManager-client-12"].map(&mut is_broker), [true; 2]);
+    assert_eq!(["ottla-", "ottla-bridge", "producer-1"].map(is_broker), [false; 3]);
 }

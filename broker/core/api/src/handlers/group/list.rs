@@ -15,8 +15,7 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource
 const WAITING: &str = "OttlaWaiting";
 
 /// The requested states and types, in lower case. An empty set matches everything.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Filter {
+struct Filter {
     states: BTreeSet<String>,
     types: BTreeSet<String>,
 }
@@ -34,36 +33,42 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ListGrou
     if request.states_filter.len() == 1 && request.states_filter.iter().all(|state| state == WAITING) {
         let listed = |group| Listed { group, protocol_type: String::new(), state: WAITING, group_type: "" };
         let waiting = apis.held_groups.waiting(context).into_iter().map(listed).collect();
-        return answer(context, &filter, vec![Ok(Reply::List(waiting))]).map(now);
+        return answer(context, &filter, Ok(waiting)).map(now);
     }
     let groups = Arc::clone(&apis.node.groups);
-    let listed = async move { groups.handle_all(Request::List).await };
-    Ok(apis.answer_later(context, listed, move |context, replies| answer(context, &filter, replies)))
+    let listed = async move { merge_lists(groups.handle_all(Request::List).await) };
+    Ok(apis.answer_later(context, listed, move |context, listed| answer(context, &filter, listed)))
 }
 
-pub(super) fn answer(context: &Context<'_>, filter: &Filter, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
-    let sees_all = context.allows_quietly(Operation::Describe, Resource::Cluster);
-    let mut error = ErrorCode::None;
-    let mut groups = Vec::new();
+/// Joins the lists of the coordinators, or returns the last error among them.
+pub fn merge_lists(replies: Vec<GroupReply>) -> Result<Vec<Listed>, ErrorCode> {
+    let (mut groups, mut result) = (Vec::new(), Ok(()));
     for reply in replies {
         match reply {
             Ok(Reply::List(listed)) => groups.extend(listed),
             // The shard has moved to another broker, which lists its groups.
             Err(ErrorCode::NotCoordinator) => {}
-            Ok(_) => error = ErrorCode::UnknownServerError,
-            Err(code) => error = code,
+            Ok(_) => result = Err(ErrorCode::UnknownServerError),
+            Err(code) => result = Err(code),
         }
     }
+    result.map(|()| groups)
+}
+
+fn answer(context: &Context<'_>, filter: &Filter, listed: Result<Vec<Listed>, ErrorCode>) -> Result<Encoded, Failure> {
+    let sees_all = context.allows_quietly(Operation::Describe, Resource::Cluster);
+    let error_code = listed.as_ref().map_or_else(|code| code.code(), |_| 0);
+    let mut groups = listed.unwrap_or_default();
     let passes = |words: &BTreeSet<String>, value: &str| words.is_empty() || words.contains(&value.to_lowercase());
     groups.retain(|one| passes(&filter.states, one.state) && passes(&filter.types, one.group_type));
     let may_see = |group: &str| context.allows_quietly(Operation::Describe, Resource::Group(group));
     groups.retain(|one| sees_all || may_see(one.group.as_str()));
-    let groups = groups.into_iter().filter(|_| error == ErrorCode::None).map(|one| ListedGroup {
+    let groups = groups.into_iter().map(|one| ListedGroup {
         group_id: one.group.to_string().into(),
         protocol_type: one.protocol_type.into(),
         group_state: one.state.into(),
         group_type: one.group_type.into(),
     });
-    let (throttle_time_ms, error_code) = (context.head.throttle(), error.code());
+    let throttle_time_ms = context.head.throttle();
     context.head.encode(&ListGroupsResponse { throttle_time_ms, error_code, groups: groups.collect() })
 }

@@ -120,6 +120,3 @@ fn shortened<'a>(mut message: String) -> Cow<'a, str> {
     message.truncate(message.floor_char_boundary(i16::MAX as usize));
     message.into()
 }
-
-#[cfg(test)]
-mod tests;

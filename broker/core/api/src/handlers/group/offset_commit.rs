@@ -162,16 +162,3 @@ fn answer(context: &Context<'_>, topics: Vec<Topic>, reply: GroupReply) -> Resul
     let topics = topics.collect();
     context.head.encode(&OffsetCommitResponse { throttle_time_ms: context.head.throttle(), topics })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn offsets_may_be_kept_for_years() {
-        assert_eq!(retention(-1), None);
-        assert_eq!(retention(0), Some(Duration::from_millis(0)));
-        assert_eq!(retention(31_536_000_000), Some(Duration::from_secs(365 * 24 * 60 * 60)));
-        assert_eq!(retention(i64::MAX), Some(Duration::from_millis(i64::MAX as u64)));
-    }
-}

@@ -2,6 +2,7 @@
 //! all of a group's offsets omits the topics that the client may not describe.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_groups::request::{Committed, Fetched, Partition};
@@ -14,8 +15,7 @@ use ottla_wire::offset_fetch_response::{
 use ottla_wire::{Array, ErrorCode, OffsetFetchRequest, OffsetFetchResponse};
 
 use super::{GroupReply, may};
-use crate::call::topics::{self, Asked};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now, topics};
 
 /// The first version with a top-level error code.
 const TOP_LEVEL_ERROR: i16 = 2;
@@ -27,7 +27,7 @@ const BY_ID: i16 = 10;
 const NOTHING: i64 = -1;
 
 /// The query for one coordinator. It is kept small, because a request can name very many groups with a few bytes each.
-pub(super) struct Question {
+struct Question {
     group: GroupId,
     /// `None` for everything that the group has committed.
     partitions: Option<Box<[Partition]>>,
@@ -42,7 +42,7 @@ const ADMINISTRATOR: Requester = (None, -1);
 
 /// A group of the request, with the errors that are known without its coordinator.
 #[derive(Clone, Debug)]
-pub(super) struct Group {
+struct Group {
     id: String,
     /// Why the group was refused; `None` if the coordinator will reply.
     refusal: Option<ErrorCode>,
@@ -73,23 +73,19 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &OffsetFe
 }
 
 /// Returns the groups of the request, and the queries for those that the peer may describe.
-pub(super) fn read(context: &Context<'_>, request: &OffsetFetchRequest<'_>) -> (Vec<Group>, Vec<Question>) {
+fn read(context: &Context<'_>, request: &OffsetFetchRequest<'_>) -> (Vec<Group>, Vec<Question>) {
     let (mut groups, mut questions) = (Vec::new(), Vec::new());
     if context.version() < MANY_GROUPS {
         let named = request.topics.as_ref();
-        let named = named.map(|named| named.iter().map(|topic| (topic.name, Uuid::ZERO, topic.partition_indexes)));
+        let named = named.map(|named| named.iter().map(|topic| ((topic.name, Uuid::ZERO), topic.partition_indexes)));
         groups.push(ask(context, &request.group_id, ADMINISTRATOR, named, &mut questions));
     } else {
-        let ids: Vec<Cow<'_, str>> = request.groups.iter().map(|group| group.group_id).collect();
         // A repeated group is answered once, because it can have many offsets.
-        let is_again = topics::repeated(&ids, Ord::cmp);
-        for (group, is_again) in request.groups.iter().zip(is_again) {
-            if is_again {
-                continue;
-            }
+        let mut seen = BTreeSet::new();
+        for group in request.groups.iter().filter(|group| seen.insert(group.group_id.clone())) {
             let named = group.topics.as_ref();
             let named =
-                named.map(|named| named.iter().map(|topic| (topic.name, topic.topic_id, topic.partition_indexes)));
+                named.map(|named| named.iter().map(|topic| ((topic.name, topic.topic_id), topic.partition_indexes)));
             let requester = (group.member_id.as_deref().map(MemberId::new), group.member_epoch);
             groups.push(ask(context, &group.group_id, requester, named, &mut questions));
         }
@@ -102,42 +98,24 @@ fn ask<'a>(
     context: &Context<'_>,
     id: &str,
     requester: Requester,
-    named: Option<impl Iterator<Item = (Cow<'a, str>, Uuid, Array<'a, i32>)> + Clone>,
+    named: Option<impl Iterator<Item = ((Cow<'a, str>, Uuid), Array<'a, i32>)>>,
     questions: &mut Vec<Question>,
 ) -> Group {
     let refusal = may(context, Operation::Describe, id).err();
-    let is_everything = named.is_none();
-    let count = named.iter().flat_map(Clone::clone).map(|(_, _, partitions)| partitions.len()).sum();
-    let mut asked = Asked::with_capacity(count);
-    let mut topics = Vec::new();
-    for (place, (name, id, partitions)) in named.into_iter().flatten().enumerate() {
-        asked.add(place, &partitions);
-        topics.push(Topic { name: name.into_owned(), id, refusal: None, partitions: Vec::new() });
-    }
+    let (is_everything, mut topics, mut wanted) = (named.is_none(), Vec::new(), Vec::new());
     // A committed offset with its metadata can be a thousand times larger than its request, so each is returned once.
-    let by_topic = |one: usize, other: usize| {
-        let (one, other): (&Topic, &Topic) = (&topics[one], &topics[other]);
-        (one.id, &one.name).cmp(&(other.id, &other.name))
-    };
-    let mut places = asked.once(by_topic);
-    let mut wanted = Vec::new();
-    for (place, asked) in topics.iter_mut().enumerate() {
-        asked.partitions.extend(places.of_topic(place));
-        match refusal.map_or_else(|| find(context, &asked.name, asked.id), Err) {
-            Ok((topic, topic_id)) => {
-                let places = asked.partitions.iter();
-                wanted.extend(places.map(|index| Partition { topic: topic.clone(), topic_id, partition: *index }));
-            }
-            Err(code) => asked.refusal = Some(code),
+    for ((name, id), partitions) in topics::distinct_partitions(named.into_iter().flatten()) {
+        let found = refusal.map_or_else(|| find(context, &name, id), Err);
+        if let Ok((topic, topic_id)) = &found {
+            let topic_id = *topic_id;
+            wanted.extend(partitions.iter().map(|&partition| Partition { topic: topic.clone(), topic_id, partition }));
         }
+        topics.push(Topic { name: name.into_owned(), id, refusal: found.err(), partitions });
     }
     if refusal.is_none() {
         let requester = (requester != ADMINISTRATOR).then(|| Box::new(requester));
-        questions.push(Question {
-            group: GroupId::new(id),
-            partitions: (!is_everything).then(|| wanted.into()),
-            requester,
-        });
+        let partitions = (!is_everything).then(|| wanted.into());
+        questions.push(Question { group: GroupId::new(id), partitions, requester });
     }
     Group { id: id.to_owned(), refusal, topics: (!is_everything).then_some(topics) }
 }
@@ -177,7 +155,7 @@ struct TopicResult {
     partitions: Vec<PartitionResult>,
 }
 
-pub(super) fn answer(context: &Context<'_>, groups: Vec<Group>, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
+fn answer(context: &Context<'_>, groups: Vec<Group>, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
     let mut replies = replies.into_iter();
     let mut answers = Vec::with_capacity(groups.len());
     for group in groups {

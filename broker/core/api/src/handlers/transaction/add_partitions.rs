@@ -153,14 +153,3 @@ fn answer(context: &Context<'_>, transactions: Vec<Asked>) -> Result<Encoded, Fa
     }
     context.head.encode(&response)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn brokers_are_recognized_by_their_client_ids() {
-        assert_eq!(["ottla-0", "AddPartitionsManager-client-12"].map(names_a_node), [true; 2]);
-        assert_eq!(["ottla-", "ottla-bridge", "producer-1"].map(names_a_node), [false; 3]);
-    }
-}
