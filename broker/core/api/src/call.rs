@@ -35,7 +35,7 @@ pub(crate) use self::authorizer::{Operation, Resource};
 pub(crate) use self::body::{Body, read, receive, request_bytes_max};
 pub(crate) use self::charges::{Mutations, admit_fetch};
 pub(crate) use self::context::{Context, OPERATIONS_OMITTED, OwnedContext, View, millis};
-pub(crate) use self::decided::{ConditionalReply, Decided};
+pub(crate) use self::decided::{Decided, refusal_at};
 pub(crate) use self::error_counts::CountErrors;
 pub use self::error_counts::ErrorCounts;
 pub use self::hooks::{FixedLoggers, Hooks, Loggers, Preflight, Reports};

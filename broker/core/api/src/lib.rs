@@ -13,8 +13,8 @@
 //! to the node), or the controller, in which case the handler runs on the controller thread. The work itself is in
 //! `replicas`, `coordinators` and `controller`, message encoding in `wire`, and decisions about the cluster in `metadata`.
 //!
-//! To add an API, write a file in `handlers` like its neighbours. Add one line to [`served`], one to
-//! `dispatch/refusals.rs`, and one to a table in `dispatch/request.rs` or `dispatch/controller.rs`.
+//! To add an API, write a file in `handlers` like its neighbours. Add one line to `dispatch/refusals.rs`, and one to
+//! a table in `dispatch/request.rs` or `dispatch/controller.rs`.
 //!
 //! Reading order: `dispatch/request`, `call/context` (input of every handler), `call/answer` (output). Typical handlers:
 //! `describe_cluster` answers from the context, `list_offsets` calls partitions, `group/heartbeat` calls a coordinator,

@@ -158,6 +158,13 @@ pub(crate) fn now(encoded: Encoded) -> MaybeReady<Answer> {
     MaybeReady::Now(encoded.into())
 }
 
+impl Head {
+    /// Returns the answer for a response. A failure closes the connection.
+    pub(crate) fn conclude(self, response: Result<Encoded, Failure>) -> Answer {
+        response.map_or_else(|failure| Answer::Close(failure.close(self)), Answer::from)
+    }
+}
+
 impl Failure {
     /// Converts the failure to the reason that is reported to the shell.
     pub(crate) fn close(self, head: Head) -> Close {

@@ -14,7 +14,7 @@ use ottla_vocabulary::Now;
 use ottla_waiting::backlog::Backlog;
 use ottla_waiting::{LogLimit, MaybeReady};
 
-use super::answer::{Answer, Answered, now};
+use super::answer::Answer;
 use super::context::{Context, OwnedContext, View};
 use super::creations::{CreationFailures, InFlight};
 use super::held_groups::HeldGroups;
@@ -67,13 +67,9 @@ impl BrokerState {
         View {
             image: &self.image,
             config: &self.config,
-            authorizer: apis.hooks.authorizer.as_ref(),
-            audit: apis.hooks.audit.as_ref(),
+            hooks: &apis.hooks,
             trail: &apis.node.view().audit,
             usage: &apis.node.usage,
-            throttle_ms_min: apis.hooks.throttle_ms_min,
-            loggers: apis.hooks.loggers.as_ref(),
-            reports: apis.hooks.reports.as_deref(),
             cluster_id: &identity.cluster_id,
             node_id: identity.node_id,
         }
@@ -103,6 +99,11 @@ impl Apis {
 
     pub(crate) fn known(&self) -> BrokerState {
         BrokerState { image: self.node.image(), config: self.node.config() }
+    }
+
+    /// Continues a request that has waited, with the current time and state of the broker.
+    pub(crate) fn resume<T>(&self, late: &OwnedContext, act: impl FnOnce(&Context<'_>) -> T) -> T {
+        act(&late.context(self.node.runtime().now(), self.known().view(self)))
     }
 
     /// Logs and counts a request that is refused for its size, as a whole or in part.
@@ -145,19 +146,6 @@ impl Apis {
         }
     }
 
-    /// Builds the response from `result`, immediately if the result is available.
-    pub(crate) fn answer_with<T: Send + 'static>(
-        self: &Arc<Self>,
-        context: &Context<'_>,
-        result: MaybeReady<T>,
-        answer: impl FnOnce(&Context<'_>, T) -> Result<Encoded, Failure> + Send + 'static,
-    ) -> Answered {
-        match result {
-            MaybeReady::Now(result) => answer(context, result).map(now),
-            MaybeReady::Later(result) => Ok(self.answer_later(context, result, answer)),
-        }
-    }
-
     /// Builds the response once `result` completes. `answer` sees the broker's state at that time.
     pub(crate) fn answer_later<T: Send + 'static>(
         self: &Arc<Self>,
@@ -168,9 +156,7 @@ impl Apis {
         let (this, late) = (Arc::clone(self), OwnedContext::of(context));
         MaybeReady::Later(Box::pin(async move {
             let result = result.await;
-            let known = this.known();
-            let context = late.context(this.node.runtime().now(), known.view(&this));
-            answer(&context, result).map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::from)
+            late.head.conclude(this.resume(&late, |context| answer(context, result)))
         }))
     }
 }

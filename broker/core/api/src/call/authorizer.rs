@@ -37,7 +37,7 @@ pub trait Authorizer: Send + Sync {
     /// Decides whether the asker may perform the operation on the resource.
     fn judge<'g>(
         &self,
-        authorizer_state: AuthorizerState<'g>,
+        state: AuthorizerState<'g>,
         requester: &Requester<'_>,
         operation: Operation,
         resource: Resource<'_>,
@@ -46,7 +46,7 @@ pub trait Authorizer: Send + Sync {
     /// Decides whether the asker may perform the operation on at least one topic.
     fn judge_any_topic<'g>(
         &self,
-        authorizer_state: AuthorizerState<'g>,
+        state: AuthorizerState<'g>,
         requester: &Requester<'_>,
         operation: Operation,
     ) -> Verdict<'g>;
@@ -60,43 +60,37 @@ pub struct StandardAuthorizer;
 impl Authorizer for StandardAuthorizer {
     fn judge<'g>(
         &self,
-        authorizer_state: AuthorizerState<'g>,
+        state: AuthorizerState<'g>,
         requester: &Requester<'_>,
         operation: Operation,
         resource: Resource<'_>,
     ) -> Verdict<'g> {
-        by_rules(authorizer_state, requester, |settings| {
-            authorizer_state.image.access_rules.judge(
-                settings,
-                requester.principal,
-                requester.host,
-                operation,
-                resource,
-            )
+        by_rules(state, requester, |settings| {
+            state.image.access_rules.judge(settings, requester.principal, requester.host, operation, resource)
         })
     }
 
     fn judge_any_topic<'g>(
         &self,
-        authorizer_state: AuthorizerState<'g>,
+        state: AuthorizerState<'g>,
         requester: &Requester<'_>,
         operation: Operation,
     ) -> Verdict<'g> {
-        by_rules(authorizer_state, requester, |settings| {
-            let rules = &authorizer_state.image.access_rules;
+        by_rules(state, requester, |settings| {
+            let rules = &state.image.access_rules;
             rules.judge_any(settings, requester.principal, requester.host, operation, ResourceType::Topic)
         })
     }
 }
 
 fn by_rules<'g>(
-    authorizer_state: AuthorizerState<'g>,
+    state: AuthorizerState<'g>,
     requester: &Requester<'_>,
     judge: impl FnOnce(Settings<'g>) -> Verdict<'g>,
 ) -> Verdict<'g> {
-    let Some(config) = &authorizer_state.config.authorization else { return Verdict::Open };
+    let Some(config) = &state.config.authorization else { return Verdict::Open };
     // A controller receives requests, such as votes, before it has replayed any rule.
-    if authorizer_state.image.end == Offset::ZERO && !config.super_users.contains(requester.principal) {
+    if state.image.end == Offset::ZERO && !config.super_users.contains(requester.principal) {
         return Verdict::NotReady;
     }
     judge(Settings { super_users: &config.super_users, allows_unmentioned: config.allows_unmentioned })

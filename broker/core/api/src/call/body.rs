@@ -73,7 +73,7 @@ pub(crate) fn receive<'a>(
     if PRINCIPAL_BYTES_MAX < principal_bytes {
         return Err(Close::LongPrincipal(principal_bytes));
     }
-    let head = Head { api, version, correlation_id: header.correlation_id, throttle_ms: view.throttle_ms_min };
+    let head = Head { api, version, correlation_id: header.correlation_id, throttle_ms: view.hooks.throttle_ms_min };
     let context = Context { now, head, peer, client_id, view, inquiry: None, veto: None };
     Ok((context, Body::new(frame, reader.position())))
 }

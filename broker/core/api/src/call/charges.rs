@@ -55,7 +55,7 @@ impl<'a> Mutations<'a> {
 /// # Errors
 /// Returns the throttle time in milliseconds, in which case the response must be empty.
 pub(crate) fn admit_fetch(context: &Context<'_>, record_bytes: u64) -> Result<(), u32> {
-    let is_over_request_quota = context.view.throttle_ms_min < context.head.throttle_ms;
+    let is_over_request_quota = context.view.hooks.throttle_ms_min < context.head.throttle_ms;
     if is_over_request_quota {
         return Err(context.head.throttle_ms);
     }

@@ -11,9 +11,9 @@ use ottla_peers::Trail;
 use ottla_quotas::Kind;
 use ottla_vocabulary::{Duration, NodeId, Now};
 
-use super::audit::{Audit, AuditEvent, Purpose};
-use super::authorizer::{Authorizer, AuthorizerState, Operation, Requester, Resource, Verdict};
-use super::hooks::{Loggers, Reports};
+use super::audit::{AuditEvent, Purpose};
+use super::authorizer::{AuthorizerState, Operation, Requester, Resource, Verdict};
+use super::hooks::Hooks;
 use super::inquiry::Inquiry;
 use super::peer::{ListenerRole, Peer};
 use super::response::{Failure, Head};
@@ -25,20 +25,12 @@ pub(crate) struct View<'a> {
     pub(crate) image: &'a Image,
     /// The broker's configuration.
     pub(crate) config: &'a BrokerConfig,
-    /// Decides authorization checks.
-    pub(crate) authorizer: &'a dyn Authorizer,
-    /// Receives the result of every authorization check.
-    pub(crate) audit: &'a dyn Audit,
+    /// The parts that the shell provides.
+    pub(crate) hooks: &'a Hooks,
     /// Takes the events of the audit trail.
     pub(crate) trail: &'a Arc<Trail>,
     /// The quota usage of each client.
     pub(crate) usage: &'a ClientUsage,
-    /// The minimum throttle time of every response.
-    pub(crate) throttle_ms_min: u32,
-    /// The levels of this process' loggers.
-    pub(crate) loggers: &'a dyn Loggers,
-    /// The state that the shell reports to administrators.
-    pub(crate) reports: Option<&'a dyn Reports>,
     /// The cluster's id.
     pub(crate) cluster_id: &'a str,
     /// This node.
@@ -132,7 +124,8 @@ impl<'a> Context<'a> {
 
     /// Returns whether the peer may perform the operation on at least one topic.
     pub(crate) fn allows_on_any_topic(&self, operation: Operation) -> bool {
-        let by_rules = || self.view.authorizer.judge_any_topic(self.authorizer_state(), &self.requester(), operation);
+        let by_rules =
+            || self.view.hooks.authorizer.judge_any_topic(self.authorizer_state(), &self.requester(), operation);
         let Some(verdict) = self.verdict(operation, None, by_rules) else { return false };
         self.note(Purpose::Access, operation, Resource::Topic("*"), verdict)
     }
@@ -142,6 +135,11 @@ impl<'a> Context<'a> {
         let allowed = resource.operations().iter();
         let allowed = allowed.filter(|operation| self.judge(Purpose::Description, **operation, resource));
         allowed.fold(0, |bits, operation| bits | 1 << *operation as i32)
+    }
+
+    /// Like [`Context::operations_on`], for a field that the request must ask for.
+    pub(crate) fn operations_if(&self, is_requested: bool, resource: Resource<'_>) -> i32 {
+        if is_requested { self.operations_on(resource) } else { OPERATIONS_OMITTED }
     }
 
     /// Checks a right that will be needed after the first side effect, so that the policy rules on it in advance.
@@ -172,7 +170,8 @@ impl<'a> Context<'a> {
     }
 
     fn judge(&self, purpose: Purpose, operation: Operation, resource: Resource<'_>) -> bool {
-        let by_rules = || self.view.authorizer.judge(self.authorizer_state(), &self.requester(), operation, resource);
+        let by_rules =
+            || self.view.hooks.authorizer.judge(self.authorizer_state(), &self.requester(), operation, resource);
         let Some(mut verdict) = self.verdict(operation, Some(resource), by_rules) else { return false };
         // ClusterAction is not honoured on client listeners, even if it was granted by mistake.
         let is_for_nodes = operation == Operation::ClusterAction && purpose != Purpose::Description;
@@ -186,7 +185,7 @@ impl<'a> Context<'a> {
     }
 
     fn note(&self, purpose: Purpose, operation: Operation, resource: Resource<'_>, verdict: Verdict<'_>) -> bool {
-        self.view.audit.note(&AuditEvent { requester: self.requester(), operation, resource, verdict, purpose });
+        self.view.hooks.audit.note(&AuditEvent { requester: self.requester(), operation, resource, verdict, purpose });
         verdict.is_allowed()
     }
 

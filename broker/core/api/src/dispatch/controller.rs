@@ -8,7 +8,7 @@ use ottla_vocabulary::Duration;
 use ottla_waiting::backlog::Waiting;
 use ottla_wire::{ApiKey, WireError};
 
-use crate::call::{Answer, Apis, Body, Close, ConditionalReply, Context, Decided, Failure, Head, OwnedContext, read};
+use crate::call::{Answer, Apis, Body, Close, Context, Decided, Failure, OwnedContext, read};
 use crate::handlers::envelope::is_forwarded;
 use crate::handlers::{
     acls, alter_partition, alter_partition_reassignments, configs, create_partitions, create_topics, delegation_tokens,
@@ -33,17 +33,14 @@ pub(super) async fn decide_here(apis: Arc<Apis>, late: OwnedContext, frame: Wait
     });
     match decided.await {
         Some(Ok(Decided::Reply(reply))) => Answer::Reply(reply),
-        Some(Ok(Decided::Depends(depending))) => conclude(&apis, head, depending).await,
+        Some(Ok(Decided::Depends { commit_point, timeout, reply, otherwise })) => {
+            match apis.node.wait_until_visible(commit_point, timeout.max(TIMEOUT_MIN)).await {
+                Ok(()) => reply.into(),
+                Err(code) => head.conclude(otherwise(code)),
+            }
+        }
         Some(Err(failure)) => Answer::Close(failure.close(head)),
         None => Answer::Close(Close::NoController), // the controller has stopped
-    }
-}
-
-async fn conclude(apis: &Apis, head: Head, depending: ConditionalReply) -> Answer {
-    let ConditionalReply { commit_point, timeout, reply, otherwise } = depending;
-    match apis.node.wait_until_visible(commit_point, timeout.max(TIMEOUT_MIN)).await {
-        Ok(()) => reply.into(),
-        Err(code) => otherwise(code).map_or_else(|failure| Answer::Close(failure.close(head)), Answer::from),
     }
 }
 

@@ -7,17 +7,17 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_metadata::decide::Refusal;
-use ottla_metadata::image::{Resource, ResourceType};
+use ottla_metadata::image::Resource;
 use ottla_waiting::MaybeReady;
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
-    AlterConfigsRequest, AlterConfigsResponse, ApiKey, ErrorCode, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse, Message, Reader, RequestHeader, ResponseHeader,
+    AlterConfigsRequest, AlterConfigsResponse, ErrorCode, IncrementalAlterConfigsRequest, Message, Reader,
+    RequestHeader, ResponseHeader,
 };
 
 use super::forward::forward;
 use crate::call::{Answer, Answered, Apis, Context, Encoded, Failure, Head, now};
-use crate::handlers::configs::alter::{encode, sort, sort_incremental};
+use crate::handlers::configs::alter::{encode, named, response_version, sort, sort_incremental};
 
 pub(super) fn handle_incremental(
     apis: &Arc<Apis>,
@@ -40,10 +40,6 @@ pub(super) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &AlterCon
     forward_rest(apis, context, &request, left.is_empty(), answered)
 }
 
-fn named(kind: i8, name: &str) -> Resource {
-    Resource::new(ResourceType(kind), name)
-}
-
 /// Forwards the remaining resources. The response also includes those that this broker has already `answered`.
 fn forward_rest<'m>(
     apis: &Arc<Apis>,
@@ -64,8 +60,7 @@ fn forward_rest<'m>(
     let forwarded = forward(apis, context, &frame, begin);
     Ok(MaybeReady::Later(Box::pin(async move {
         match forwarded.get().await {
-            Answer::Reply(reply) => together(head.throttled(reply.mute_ms), &reply.bytes[4..], answered)
-                .map_or_else(|failure| Answer::Close(failure.close(head)), Answer::from),
+            Answer::Reply(reply) => head.conclude(together(head.throttled(reply.mute_ms), &reply.bytes[4..], answered)),
             other => other,
         }
     })))
@@ -75,26 +70,10 @@ fn forward_rest<'m>(
 fn together(head: Head, frame: &[u8], mut answered: Vec<(Resource, Refusal)>) -> Result<Encoded, Failure> {
     let mut reader = Reader::new(frame);
     ResponseHeader::read_frame(&mut reader, head.api, head.version)?;
-    let result = |kind: i8, name: &str, code: i16, message: Option<&str>| {
-        let message = message.map(|message| message.to_owned().into());
-        (named(kind, name), Refusal { code: ErrorCode::from_code(code), message })
-    };
-    if head.api == ApiKey::AlterConfigs {
-        let response = AlterConfigsResponse::read(&mut reader, head.version)?;
-        answered.extend(
-            response
-                .responses
-                .iter()
-                .map(|one| result(one.resource_type, &one.resource_name, one.error_code, one.error_message.as_deref())),
-        );
-    } else {
-        let response = IncrementalAlterConfigsResponse::read(&mut reader, head.version)?;
-        answered.extend(
-            response
-                .responses
-                .iter()
-                .map(|one| result(one.resource_type, &one.resource_name, one.error_code, one.error_message.as_deref())),
-        );
+    for one in &AlterConfigsResponse::read(&mut reader, response_version(head))?.responses {
+        let (code, message) =
+            (ErrorCode::from_code(one.error_code), one.error_message.map(|text| text.into_owned().into()));
+        answered.push((named(one.resource_type, &one.resource_name), Refusal { code, message }));
     }
     encode(head, &[], &answered)
 }

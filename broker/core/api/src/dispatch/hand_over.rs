@@ -19,13 +19,20 @@ const CLIENT_ENTRIES_MAX: usize = 250_000;
 
 /// Hands a request to the active controller, forwarding it if that is another node. Requests on a controller
 /// listener are never forwarded: an inactive controller rejects them.
-pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Answered {
+pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> Answered {
     if let Some(reason) = excess(context, &body) {
         return Ok(MaybeReady::Now(wide::refuse(apis, context, &body, reason)));
     }
     let is_here = apis.node.controller.active() == ActiveController::Here;
     if !is_here && !context.is_at_controller() && is_forwarded(context.head.api) {
-        return to_other_node(apis, context, body);
+        let reader = &mut body.reader;
+        return match context.head.api {
+            ApiKey::AlterConfigs => forward_configs::handle(apis, context, &read(context, reader)?),
+            ApiKey::IncrementalAlterConfigs => {
+                forward_configs::handle_incremental(apis, context, &read(context, reader)?)
+            }
+            _ => Ok(forward(apis, context, body.frame, body.begin())),
+        };
     }
     let backlog = &apis.node.controller.backlog;
     let held = if context.is_at_controller() {
@@ -51,14 +58,4 @@ fn excess(context: &Context<'_>, body: &Body<'_>) -> Option<String> {
     }
     let entries = wide::entries_beyond(CLIENT_ENTRIES_MAX, context, body)?;
     Some(format!("a request for the controller may have {CLIENT_ENTRIES_MAX} entries (got {entries})"))
-}
-
-/// Forwards a request to the active controller, which is another node.
-fn to_other_node<'a>(apis: &Arc<Apis>, context: &Context<'a>, mut body: Body<'a>) -> Answered {
-    let reader = &mut body.reader;
-    match context.head.api {
-        ApiKey::AlterConfigs => forward_configs::handle(apis, context, &read(context, reader)?),
-        ApiKey::IncrementalAlterConfigs => forward_configs::handle_incremental(apis, context, &read(context, reader)?),
-        _ => Ok(forward(apis, context, body.frame, body.begin())),
-    }
 }

@@ -47,9 +47,7 @@ pub(super) fn until_ruled(
             }
             let config = this.node.config();
             inquiry.ask(&late.peer.caller(&config, late.head, late.client_id.as_deref())).await;
-            let known = this.known();
-            let context = late.context(this.node.runtime().now(), known.view(&this));
-            answer = handle(&this, &context, Body::new(&frame, begin)).answer;
+            answer = this.resume(&late, |context| handle(&this, context, Body::new(&frame, begin)).answer);
         }
         Answer::Close(Close::Undecided)
     }));

@@ -29,12 +29,10 @@ pub(super) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>
         (Arc::clone(apis), OwnedContext::of(context), preflight.check(apis.node.config(), proposed));
     Ok(MaybeReady::Later(Box::pin(async move {
         let veto = checking.await.err();
-        let answered = {
-            let known = this.known();
-            let context = late.context(this.node.runtime().now(), known.view(&this));
-            let answered = hand_over(&this, &Context { veto: veto.as_deref(), ..context }, Body::new(&frame, begin));
+        let answered = this.resume(&late, |context| {
+            let answered = hand_over(&this, &Context { veto: veto.as_deref(), ..*context }, Body::new(&frame, begin));
             answered.unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(late.head))))
-        };
+        });
         drop(frame);
         answered.get().await
     })))
@@ -48,14 +46,13 @@ fn proposed(context: &Context<'_>, mut body: Body<'_>) -> Result<Option<BrokerCo
     let after = if context.head.api == ApiKey::AlterConfigs {
         let request = AlterConfigsRequest::read(&mut body.reader, context.version())?;
         let found = request.resources.iter().find(|one| is_own(one.resource_type, &one.resource_name));
-        let Some(resource) = found else { return Ok(None) };
-        settings_of(&Vec::from_iter(&resource.configs)).map(|settings| properties(&settings))
+        found.map(|resource| settings_of(&resource.configs).map(|settings| properties(&settings)))
     } else {
         let request = IncrementalAlterConfigsRequest::read(&mut body.reader, context.version())?;
         let found = request.resources.iter().find(|one| is_own(one.resource_type, &one.resource_name));
-        let Some(resource) = found else { return Ok(None) };
-        changes_of(&Vec::from_iter(&resource.configs)).and_then(|changes| changed(context, &own, &changes))
+        found.map(|resource| changes_of(&resource.configs).and_then(|changes| changed(context, &own, &changes)))
     };
+    let Some(after) = after else { return Ok(None) };
     if !context.allows_quietly(Operation::AlterConfigs, authorizer::Resource::Cluster) {
         return Ok(None);
     }

@@ -46,17 +46,18 @@ pub(crate) fn handle(
         let message = format!("MoveRateMax must be positive, or 0 for no bound; got {}.", request.move_rate_max);
         return encode(head, &asked, &Err(Refusal::new(ErrorCode::InvalidRequest, message))).map(Decided::from);
     };
-    let mut replicas = Vec::new();
-    for topic in &request.topics {
-        for partition in &topic.partitions {
-            replicas.push(partition.replicas.map(|replicas| replicas.iter().map(NodeId).collect::<Vec<_>>()));
+    let mut reassignments = Vec::new();
+    for ((topic, _), requested) in asked.topics.iter().zip(&request.topics) {
+        for partition in &requested.partitions {
+            let replicas = partition.replicas.map(|replicas| replicas.iter().map(NodeId).collect());
+            reassignments.push(Reassignment {
+                topic,
+                index: PartitionIndex(partition.partition_index),
+                replicas,
+                rate_max,
+            });
         }
     }
-    let partitions = asked.topics.iter().flat_map(|(topic, partitions)| partitions.iter().map(move |one| (topic, one)));
-    let reassignments: Vec<Reassignment<'_>> = partitions
-        .zip(replicas)
-        .map(|((topic, index), replicas)| Reassignment { topic, index: *index, replicas, rate_max })
-        .collect();
 
     let decision = controller
         .decide(context.view.config, |cluster, _| decide_reassign(cluster, &reassignments, asked.allows_factor_change));

@@ -9,7 +9,7 @@ use ottla_wire::create_partitions_response::CreatePartitionsTopicResult;
 use ottla_wire::{CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode};
 
 use crate::call::{
-    Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, error_fields, millis, topics,
+    Context, Decided, Encoded, Failure, Head, Mutations, Operation, Resource, error_fields, millis, refusal_at, topics,
 };
 
 /// The first version in which a client over its mutation quota is refused.
@@ -37,16 +37,14 @@ pub(crate) fn handle(
     let decision = controller.decide(context.view.config, |cluster, random| {
         decide_create_partitions(cluster, &topics, request.validate_only, random, &mut |count| mutations.admit(count))
     });
-    let decision = decision.ok_or(Failure::NoController)?;
-    let refusals = decision.reply.iter().flatten().filter_map(|result| result.as_ref().err());
+    let results = decision.iter().flat_map(|decision| &decision.reply).flatten();
+    let refusals = results.filter_map(|result| result.as_ref().err());
     controller.count_memory_refusal(refusals.map(|refusal| (refusal.code.code(), refusal.message.as_deref())));
 
     let head = mutations.head();
     let names: Vec<String> = topics.into_iter().map(|topic| topic.name.into_owned()).collect();
-    let reply = encode(head, &names, &refused, &decision.reply)?;
-    let commit_point = controller.append(&decision.records, context.now);
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, &names, &refused, &Err(Refusal::of(code)))))
+    Decided::commit(controller, context, decision, timeout, move |decided| encode(head, &names, &refused, &decided))
 }
 
 /// Encodes the response. `decided` holds the result for each of `names`, or one refusal for all of them.
@@ -60,13 +58,7 @@ fn encode(
         let (error_code, error_message) = error_fields(refusal);
         CreatePartitionsTopicResult { name: Cow::Owned(name.to_owned()), error_code, error_message }
     };
-    let tried = names.iter().enumerate().map(|(place, name)| {
-        let refusal = match decided {
-            Ok(each) => each.get(place).and_then(|result| result.as_ref().err()),
-            Err(refusal) => Some(refusal),
-        };
-        result(name, refusal)
-    });
+    let tried = names.iter().enumerate().map(|(place, name)| result(name, refusal_at(decided, place)));
     let untried = refused.iter().map(|(name, refusal)| result(name, Some(refusal)));
     let results = tried.chain(untried).collect();
     head.encode(&CreatePartitionsResponse { throttle_time_ms: head.throttle(), results })

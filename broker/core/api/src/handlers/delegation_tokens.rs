@@ -127,12 +127,10 @@ fn conclude<T: 'static>(
     decision: Option<Outcome<T>>,
     encode: fn(Head, Result<T, ErrorCode>) -> Result<Encoded, Failure>,
 ) -> Result<Decided, Failure> {
-    let (head, decision) = (context.head, decision.ok_or(Failure::NoController)?);
-    let reply = encode(head, decision.reply.map_err(|refusal| refusal.code))?;
-    let commit_point = controller.append(&decision.records, context.now);
-    Ok(Decided::once(commit_point, context.view.config.network.request_timeout, reply, move |code| {
-        encode(head, Err(code))
-    }))
+    let (head, timeout) = (context.head, context.view.config.network.request_timeout);
+    Decided::commit(controller, context, decision, timeout, move |decided| {
+        encode(head, decided.map_err(|why| why.code))
+    })
 }
 
 fn created(head: Head, result: Result<(Token, Vec<u8>), ErrorCode>) -> Result<Encoded, Failure> {

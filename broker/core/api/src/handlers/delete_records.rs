@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_audit::Action;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
-use ottla_vocabulary::{Offset, PartitionIndex};
+use ottla_vocabulary::Offset;
 use ottla_wire::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_wire::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use ottla_wire::{DeleteRecordsRequest, DeleteRecordsResponse, ErrorCode};
@@ -19,26 +19,15 @@ pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &Dele
     let mut targets = Vec::new();
     for topic in &request.topics {
         let known = topics::of_name(context, Operation::Delete, &topic.name);
-        let partitions = topic.partitions.iter().map(|partition| {
-            let index = PartitionIndex(partition.partition_index);
-            let work = known.and_then(|found| {
-                topics::has_partition(found, index)?;
-                // As in Kafka, internal topics are protected, because coordinators still need their records.
-                if found.name.is_internal() || found.name.as_str() == ottla_audit::TOPIC {
-                    Err(ErrorCode::InvalidTopicException)
-                } else {
-                    targets.push(Target::partition(None, &found.name, index, Some(Offset(partition.offset))));
-                    Ok(Offset(partition.offset))
-                }
-            });
-            PartitionWork { index, work }
-        });
-        let partitions = partitions.collect();
-        topics.push(TopicWork {
-            name: topic.name.clone(),
-            id: known.map(|found| found.id).unwrap_or_default(),
-            partitions,
-        });
+        let partitions = topic.partitions.iter().map(|one| (one.partition_index, Offset(one.offset)));
+        topics.push(TopicWork::of(topic.name, known, partitions, |found, index, offset| {
+            // As in Kafka, internal topics are protected, because coordinators still need their records.
+            if found.name.is_internal() || found.name.as_str() == ottla_audit::TOPIC {
+                return Err(ErrorCode::InvalidTopicException);
+            }
+            targets.push(Target::partition(None, &found.name, index, Some(offset)));
+            Ok(offset)
+        }));
     }
     context.ensure_decided()?;
     let (replicas, timeout) = (&apis.node.replicas, millis(request.timeout_ms));

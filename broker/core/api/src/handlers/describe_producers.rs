@@ -12,9 +12,7 @@ use ottla_wire::describe_producers_request::TopicRequest;
 use ottla_wire::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
 use ottla_wire::{DescribeProducersRequest, DescribeProducersResponse, ErrorCode};
 
-use crate::call::{
-    Answered, Apis, Context, Encoded, Failure, Job, Operation, PartitionWork, Referral, TopicWork, topics,
-};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Job, Operation, Referral, TopicWork, topics};
 
 pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &DescribeProducersRequest<'a>) -> Answered {
     let named = request.topics.iter().map(|topic| (topic.name, topic.partition_indexes));
@@ -24,12 +22,7 @@ pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &Desc
             Ok(_) => topics::of_name(context, Operation::Read, &name),
             Err(_) => Err(ErrorCode::InvalidTopicException),
         };
-        let works = partitions.into_iter().map(|index| {
-            let work = known.and_then(|found| topics::has_partition(found, index));
-            PartitionWork { index, work }
-        });
-        let works = works.collect();
-        topics.push(TopicWork { name, id: known.map(|found| found.id).unwrap_or_default(), partitions: works });
+        topics.push(TopicWork::of(name, known, partitions.iter().map(|index| (index.0, ())), |_, _, ()| Ok(())));
     }
     let list = |id, index, ()| apis.node.replicas.with_partition(id, index, |partition| partition.producers(describe));
     apis.run_on_leaders(context, topics, request, list, answer)

@@ -30,9 +30,10 @@ pub(crate) fn handle<'a>(
         Some(cursor) => (cursor.topic_name.as_ref(), cursor.partition_index),
         None => ("", 0),
     };
+    let throttle_time_ms = context.head.throttle();
     if from_partition < 0 || (request.cursor.is_some() && !wants_all && !names.contains(from_topic)) {
-        let code = ErrorCode::InvalidRequest;
-        return refuse(context, code, &names);
+        let topics = names.iter().map(|name| failed(ErrorCode::InvalidRequest, name)).collect();
+        return context.head.encode(&DescribeTopicPartitionsResponse { throttle_time_ms, topics, next_cursor: None });
     }
     // Kafka's page size limit: `max.request.partition.size.limit`.
     let limit_max = context.view.config.network.request_partitions_max.max(1) as usize;
@@ -63,15 +64,8 @@ pub(crate) fn handle<'a>(
             }),
         }
     }
-    let throttle_time_ms = context.head.throttle();
     let answer = DescribeTopicPartitionsResponse { throttle_time_ms, topics: topics.into(), next_cursor };
     context.head.encode(&answer)
-}
-
-fn refuse(context: &Context<'_>, code: ErrorCode, names: &BTreeSet<Cow<'_, str>>) -> Result<Encoded, Failure> {
-    let topics = names.iter().map(|name| failed(code, name)).collect();
-    let throttle_time_ms = context.head.throttle();
-    context.head.encode(&DescribeTopicPartitionsResponse { throttle_time_ms, topics, next_cursor: None })
 }
 
 fn failed<'a>(code: ErrorCode, name: &Cow<'a, str>) -> DescribeTopicPartitionsResponseTopic<'a> {

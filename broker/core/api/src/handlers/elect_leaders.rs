@@ -12,9 +12,6 @@ use ottla_wire::{Budget, ElectLeadersRequest, ElectLeadersResponse, ErrorCode};
 use crate::call::topics::charge_name;
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
 
-/// The partitions that a request names, by topic.
-type Named = Vec<(String, Vec<PartitionIndex>)>;
-
 pub(crate) fn handle(
     controller: &mut Controller,
     context: &Context<'_>,
@@ -22,16 +19,12 @@ pub(crate) fn handle(
     budget: &mut Budget,
 ) -> Result<Decided, Failure> {
     let head = context.head;
-    let named = request.topic_partitions.as_ref().map(|topics| {
-        let mut named = Named::new();
-        for topic in topics {
-            charge_name(&topic.topic, topic.partitions.len(), budget)?;
-            named.push((topic.topic.into_owned(), topic.partitions.iter().map(PartitionIndex).collect()));
-        }
-        Ok::<_, Failure>(named)
-    });
-    let named = named.transpose()?;
-    let refuse_all = |refusal| refuse(head, &refusal, named.as_deref().unwrap_or_default()).map(Decided::from);
+    let mut named = Vec::new();
+    for topic in request.topic_partitions.iter().flatten() {
+        charge_name(&topic.topic, topic.partitions.len(), budget)?;
+        named.push((topic.topic.into_owned(), topic.partitions.iter().map(PartitionIndex).collect()));
+    }
+    let refuse_all = |refusal| refuse(head, &refusal, &named).map(Decided::from);
     if !context.allows(Operation::Alter, Resource::Cluster) {
         return refuse_all(Refusal::of(ErrorCode::ClusterAuthorizationFailed));
     }
@@ -43,8 +36,10 @@ pub(crate) fn handle(
         }
     };
 
+    // A null list means all partitions.
+    let selected = request.topic_partitions.as_ref().map(|_| named.as_slice());
     let decision =
-        controller.decide(context.view.config, |cluster, _| decide_elect_leaders(cluster, named.as_deref(), election));
+        controller.decide(context.view.config, |cluster, _| decide_elect_leaders(cluster, selected, election));
     let decision = decision.ok_or(Failure::NoController)?;
 
     let reply = encode(head, ErrorCode::None, decision.reply)?;
@@ -52,9 +47,7 @@ pub(crate) fn handle(
         controller.append_independent(&decision.records, context.now)
     });
     let timeout = millis(request.timeout_ms);
-    Ok(Decided::once(commit_point, timeout, reply, move |code| {
-        refuse(head, &Refusal::of(code), &named.unwrap_or_default())
-    }))
+    Ok(Decided::once(commit_point, timeout, reply, move |code| refuse(head, &Refusal::of(code), &named)))
 }
 
 /// Builds the response to a request that is refused as a whole. The error is repeated for each partition.

@@ -16,8 +16,7 @@ use ottla_wire::{
 };
 
 use crate::call::{
-    Answer, Answered, Apis, Close, Context, ErrorCounts, Failure, Head, Operation, Peer, Proof, Reply, Resource,
-    Submit, now,
+    Answer, Answered, Apis, Close, Context, ErrorCounts, Head, Operation, Peer, Proof, Reply, Resource, Submit, now,
 };
 
 /// The version of `DefaultPrincipalData`.
@@ -159,8 +158,7 @@ pub(crate) fn handle(
             Answer::Close(Close::Unserved { .. }) => (None, ErrorCode::UnsupportedVersion),
             Answer::Reply(_) | Answer::Silent { .. } | Answer::Close(_) => (None, ErrorCode::InvalidRequest),
         };
-        let encoded = head.encode(&EnvelopeResponse { response_data, error_code: code.code() });
-        encoded.map_or_else(|failure: Failure| Answer::Close(failure.close(head)), Answer::from)
+        head.conclude(head.encode(&EnvelopeResponse { response_data, error_code: code.code() }))
     })))
 }
 
@@ -170,13 +168,9 @@ pub fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, W
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?;
     let principal = DefaultPrincipalData::read(&mut reader, version)?;
-    let address = match *request.client_host_address {
-        [a, b, c, d] => IpAddr::from([a, b, c, d]),
-        _ => match <[u8; 16]>::try_from(&*request.client_host_address) {
-            Ok(octets) => IpAddr::from(octets),
-            Err(_) => return Err(WireError::UnknownKey { what: "length of an address", key: 0 }),
-        },
-    };
+    let octets = &*request.client_host_address;
+    let address = <[u8; 4]>::try_from(octets).map(IpAddr::from).or(<[u8; 16]>::try_from(octets).map(IpAddr::from));
+    let address = address.or(Err(WireError::UnknownKey { what: "length of an address", key: 0 }))?;
     let (fields, rest) = bytes.split_at(reader.position());
     let proof = match rest {
         _ if principal.token_authenticated => Proof::DelegationToken,

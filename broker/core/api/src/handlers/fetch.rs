@@ -380,9 +380,9 @@ pub(crate) fn handle_metadata(
             if may_wait && before(runtime.sleep_until(deadline), changed).await.is_some() {
                 continue;
             }
-            let known = apis.known();
-            let context = late.context(runtime.now(), known.view(&apis));
-            return answer(&context, FetchResponse::default(), vec![read], &Copied::new(), leader);
+            return apis.resume(&late, |context| {
+                answer(context, FetchResponse::default(), vec![read], &Copied::new(), leader)
+            });
         }
     })))
 }

@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use ottla_controller::Controller;
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::image::{Partition, Topic};
-use ottla_vocabulary::{NodeId, PartitionIndex};
+use ottla_vocabulary::PartitionIndex;
 use ottla_wire::list_partition_reassignments_response::{OngoingPartitionReassignment, OngoingTopicReassignment};
-use ottla_wire::{Array, Budget, ErrorCode, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse};
+use ottla_wire::{Budget, ErrorCode, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse};
 
 use crate::call::topics::charge_name;
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, Resource, error_fields, millis};
+use crate::handlers::metadata::ids;
 
 pub(crate) fn handle(
     controller: &mut Controller,
@@ -23,30 +24,24 @@ pub(crate) fn handle(
     if !context.allows(Operation::Describe, Resource::Cluster) {
         return refuse(ErrorCode::ClusterAuthorizationFailed).map(Decided::from);
     }
-    let asked = request.topics.as_ref().map(|topics| {
-        let mut asked = BTreeSet::new();
-        for topic in topics {
-            charge_name(&topic.name, topic.partition_indexes.len(), budget)?;
-            asked.extend(topic.partition_indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(index))));
-        }
-        Ok::<_, Failure>(asked)
-    });
-    let asked = asked.transpose()?;
+    let mut asked = BTreeSet::new();
+    for topic in request.topics.iter().flatten() {
+        charge_name(&topic.name, topic.partition_indexes.len(), budget)?;
+        asked.extend(topic.partition_indexes.iter().map(|index| (topic.name.clone(), PartitionIndex(index))));
+    }
     let found = controller.decide(context.view.config, |cluster, _| {
         let topics = &cluster.image.topics;
-        match &asked {
-            Some(asked) => ongoing(asked.iter().filter_map(|(name, index)| {
+        if request.topics.is_some() {
+            return ongoing(asked.iter().filter_map(|(name, index)| {
                 let topic = topics.by_text(name)?;
                 Some((topic.as_ref(), *index, topic.partition(*index)?.as_ref()))
-            })),
-            None => {
-                let all = topics.partitions().filter(|(_, _, partition)| partition.is_reassigning());
-                let mut all: Vec<_> =
-                    all.map(|(topic, index, partition)| (topic.as_ref(), index, partition.as_ref())).collect();
-                all.sort_by(|(a, a_index, _), (b, b_index, _)| (&a.name, a_index).cmp(&(&b.name, b_index)));
-                ongoing(all.into_iter())
-            }
+            }));
         }
+        let all = topics.partitions().filter(|(_, _, partition)| partition.is_reassigning());
+        let mut all: Vec<_> =
+            all.map(|(topic, index, partition)| (topic.as_ref(), index, partition.as_ref())).collect();
+        all.sort_by(|(a, a_index, _), (b, b_index, _)| (&a.name, a_index).cmp(&(&b.name, b_index)));
+        ongoing(all.into_iter())
     });
     let reply = encode(head, Ok(found.ok_or(Failure::NoController)?))?;
     // The response may reflect uncommitted state, so it waits for the commit.
@@ -58,7 +53,6 @@ pub(crate) fn handle(
 fn ongoing<'a>(
     partitions: impl Iterator<Item = (&'a Topic, PartitionIndex, &'a Partition)>,
 ) -> Vec<OngoingTopicReassignment<'static>> {
-    let ids = |nodes: &[NodeId]| -> Array<'static, i32> { nodes.iter().map(|node| node.0).collect() };
     let mut topics: Vec<(&Topic, Vec<OngoingPartitionReassignment<'static>>)> = Vec::new();
     for (topic, index, partition) in partitions.filter(|(_, _, partition)| partition.is_reassigning()) {
         let described = OngoingPartitionReassignment {

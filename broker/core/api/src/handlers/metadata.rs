@@ -154,8 +154,7 @@ fn look_up<'a>(
             Ok(topic) => return Ok(topic),
             Err(ErrorCode::UnknownTopicOrPartition) => {
                 let code = on_missing(context, request, &name, missing);
-                let operations =
-                    if with_operations { context.operations_on(Resource::Topic(&name)) } else { OPERATIONS_OMITTED };
+                let operations = context.operations_if(with_operations, Resource::Topic(&name));
                 let failed = failed(version, code, Some(name), TopicId::default());
                 MetadataResponseTopic { topic_authorized_operations: operations, ..failed }
             }
@@ -235,11 +234,7 @@ fn describe<'a>(
         topic_id: topic.id.0,
         is_internal: topic.name.is_internal(),
         partitions: partitions.collect(),
-        topic_authorized_operations: if with_operations {
-            context.operations_on(Resource::Topic(name))
-        } else {
-            OPERATIONS_OMITTED
-        },
+        topic_authorized_operations: context.operations_if(with_operations, Resource::Topic(name)),
     }
 }
 

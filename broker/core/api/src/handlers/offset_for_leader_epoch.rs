@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use ottla_peers::{PeerAnswer, PeerError, accepted};
-use ottla_vocabulary::{LeaderEpoch, Offset, PartitionIndex};
+use ottla_vocabulary::{LeaderEpoch, Offset};
 use ottla_wire::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use ottla_wire::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_wire::{ErrorCode, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
@@ -30,20 +30,10 @@ pub(crate) fn handle<'a>(
         } else {
             topics::of_name(context, Operation::Describe, &topic.topic)
         };
-        let partitions = topic.partitions.iter().map(|partition| {
-            let index = PartitionIndex(partition.partition);
-            let question = (LeaderEpoch(partition.current_leader_epoch), LeaderEpoch(partition.leader_epoch));
-            PartitionWork {
-                index,
-                work: known.and_then(|found| topics::has_partition(found, index)).map(|()| question),
-            }
-        });
-        let partitions = partitions.collect();
-        topics.push(TopicWork {
-            name: topic.topic.clone(),
-            id: known.map(|found| found.id).unwrap_or_default(),
-            partitions,
-        });
+        let partitions = topic.partitions.iter().map(|one| (one.partition, one));
+        topics.push(TopicWork::of(topic.topic, known, partitions, |_, _, one| {
+            Ok((LeaderEpoch(one.current_leader_epoch), LeaderEpoch(one.leader_epoch)))
+        }));
     }
     let look_up = |id, index, (known, epoch): Question| {
         apis.node.replicas.with_partition(id, index, move |partition| partition.epoch_end(known, epoch))
@@ -83,17 +73,9 @@ type EpochEnd = Option<(LeaderEpoch, Offset)>;
 fn answer(context: &Context<'_>, topics: Vec<TopicWork<'_, Job<EpochEnd>>>) -> Result<Encoded, Failure> {
     let topics = topics.into_iter().map(|topic| {
         let partitions = topic.partitions.into_iter().map(|partition| {
-            let (code, end) = match partition.work {
-                Ok(end) => (ErrorCode::None, end),
-                Err(code) => (code, None),
-            };
-            let (epoch, offset) = end.unwrap_or((LeaderEpoch::NONE, Offset::NONE));
-            EpochEndOffset {
-                error_code: code.code(),
-                partition: partition.index.0,
-                leader_epoch: epoch.0,
-                end_offset: offset.0,
-            }
+            let error_code = partition.work.err().unwrap_or(ErrorCode::None).code();
+            let (epoch, offset) = partition.work.ok().flatten().unwrap_or((LeaderEpoch::NONE, Offset::NONE));
+            EpochEndOffset { error_code, partition: partition.index.0, leader_epoch: epoch.0, end_offset: offset.0 }
         });
         OffsetForLeaderTopicResult { topic: topic.name, partitions: partitions.collect() }
     });

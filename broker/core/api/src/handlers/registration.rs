@@ -14,13 +14,14 @@ use ottla_wire::{
 };
 
 use crate::call::{Context, CountErrors, Decided, Failure, error_fields};
+use crate::handlers::quorum::Sender;
 
 pub(crate) fn register(
     controller: &mut Controller,
     context: &Context<'_>,
     request: &BrokerRegistrationRequest<'_>,
 ) -> Result<Decided, Failure> {
-    reply(controller, context, NodeId(request.broker_id), registered, |controller| {
+    reply(controller, context, Sender::Node(NodeId(request.broker_id)), registered, |controller| {
         let has_previous_epoch = 3 <= context.version();
         controller.register(context.view.config, request, has_previous_epoch, context.now)
     })
@@ -31,7 +32,7 @@ pub(crate) fn register_controller(
     context: &Context<'_>,
     request: &ControllerRegistrationRequest<'_>,
 ) -> Result<Decided, Failure> {
-    reply(controller, context, NodeId(request.controller_id), controller_registered, |controller| {
+    reply(controller, context, Sender::Node(NodeId(request.controller_id)), controller_registered, |controller| {
         controller.register_controller(context.view.config, request, context.now)
     })
 }
@@ -41,7 +42,7 @@ pub(crate) fn heartbeat(
     context: &Context<'_>,
     request: &BrokerHeartbeatRequest<'_>,
 ) -> Result<Decided, Failure> {
-    reply(controller, context, NodeId(request.broker_id), heartbeat_result, |controller| {
+    reply(controller, context, Sender::Node(NodeId(request.broker_id)), heartbeat_result, |controller| {
         let heartbeat_result = controller.heartbeat(context.view.config, request, context.now);
         if heartbeat_result.0.is_ok() {
             let broker = NodeId(request.broker_id);
@@ -56,7 +57,7 @@ pub(crate) fn assign_directories(
     context: &Context<'_>,
     request: &AssignReplicasToDirsRequest<'_>,
 ) -> Result<Decided, Failure> {
-    reply(controller, context, NodeId(request.broker_id), directories_assigned, |controller| {
+    reply(controller, context, Sender::Node(NodeId(request.broker_id)), directories_assigned, |controller| {
         controller.assign_directories(context.view.config, request, context.now)
     })
 }
@@ -66,21 +67,21 @@ pub(crate) fn allocate(
     context: &Context<'_>,
     request: &AllocateProducerIdsRequest,
 ) -> Result<Decided, Failure> {
-    reply(controller, context, NodeId(request.broker_id), allocated, |controller| {
+    reply(controller, context, Sender::Node(NodeId(request.broker_id)), allocated, |controller| {
         controller.allocate(context.view.config, request, context.now)
     })
 }
 
-/// Authorizes the sending node and lets the controller decide. `response` builds the response from the result.
-fn reply<T: 'static, M: Message<'static> + CountErrors + 'static>(
+/// Authorizes the sender and lets the controller decide. `response` builds the response from the result.
+pub(super) fn reply<T: 'static, M: Message<'static> + CountErrors + 'static>(
     controller: &mut Controller,
     context: &Context<'_>,
-    sender: NodeId,
-    response: fn(Result<T, Refusal>) -> M,
+    sender: Sender,
+    response: impl Fn(Result<T, Refusal>) -> M + Send + 'static,
     call: impl FnOnce(&mut Controller) -> Replied<T>,
 ) -> Result<Decided, Failure> {
     let head = context.head;
-    if !context.allows_as_node(sender) {
+    if !sender.is_allowed(context) {
         let refusal = Refusal::of(ErrorCode::ClusterAuthorizationFailed);
         return head.encode(&response(Err(refusal))).map(Decided::from);
     }
@@ -95,14 +96,8 @@ fn reply<T: 'static, M: Message<'static> + CountErrors + 'static>(
 
 /// Builds the BrokerRegistration response.
 fn registered(decided: Result<BrokerEpoch, Refusal>) -> BrokerRegistrationResponse {
-    match decided {
-        Ok(epoch) => BrokerRegistrationResponse { broker_epoch: epoch.0, ..BrokerRegistrationResponse::default() },
-        Err(refusal) => BrokerRegistrationResponse {
-            error_code: refusal.code.code(),
-            broker_epoch: -1,
-            ..BrokerRegistrationResponse::default()
-        },
-    }
+    let (error_code, _) = error_fields(decided.as_ref().err());
+    BrokerRegistrationResponse { error_code, broker_epoch: decided.map_or(-1, |epoch| epoch.0), ..Default::default() }
 }
 
 /// Builds the ControllerRegistration response.

@@ -9,7 +9,7 @@ use ottla_wire::create_acls_response::AclCreationResult;
 use ottla_wire::{CreateAclsRequest, CreateAclsResponse};
 
 use super::refusal;
-use crate::call::{Context, Decided, Encoded, Failure, Head};
+use crate::call::{Context, Decided, Encoded, Failure, Head, refusal_at};
 
 pub(crate) fn handle(
     controller: &mut Controller,
@@ -23,12 +23,8 @@ pub(crate) fn handle(
     let rules: Vec<Rule> = request.creations.iter().map(rule).collect();
     let decision =
         controller.decide(context.view.config, |cluster, random| decide_create_acls(cluster, &rules, random));
-    let decision = decision.ok_or(Failure::NoController)?;
-
-    let reply = encode(head, count, &decision.reply)?;
-    let commit_point = controller.append(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, count, &Err(Refusal::of(code)))))
+    Decided::commit(controller, context, decision, timeout, move |decided| encode(head, count, &decided))
 }
 
 fn rule(creation: AclCreation<'_>) -> Rule {
@@ -48,11 +44,7 @@ fn rule(creation: AclCreation<'_>) -> Rule {
 /// Encodes the response. `decided` holds the result for each rule, or the refusal of the whole request.
 fn encode(head: Head, count: usize, decided: &Result<Vec<Result<(), Refusal>>, Refusal>) -> Result<Encoded, Failure> {
     let results = (0..count).map(|place| {
-        let refusal = match decided {
-            Ok(results) => results.get(place).and_then(|result| result.as_ref().err()),
-            Err(refusal) => Some(refusal),
-        };
-        refusal.map_or_else(AclCreationResult::default, |refusal| AclCreationResult {
+        refusal_at(decided, place).map_or_else(AclCreationResult::default, |refusal| AclCreationResult {
             error_code: refusal.code.code(),
             error_message: refusal.message.clone(),
         })

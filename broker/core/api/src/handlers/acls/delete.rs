@@ -27,12 +27,8 @@ pub(crate) fn handle(
     }
     let filters: Vec<Filter> = request.filters.iter().map(filter).collect();
     let decision = controller.decide(context.view.config, |cluster, _| decide_delete_acls(cluster, &filters));
-    let decision = decision.ok_or(Failure::NoController)?;
-
-    let reply = encode(head, count, &decision.reply)?;
-    let commit_point = controller.append(&decision.records, context.now);
     let timeout = context.view.config.network.request_timeout;
-    Ok(Decided::once(commit_point, timeout, reply, move |code| encode(head, count, &Err(Refusal::of(code)))))
+    Decided::commit(controller, context, decision, timeout, move |decided| encode(head, count, &decided))
 }
 
 fn filter(filter: DeleteAclsFilter<'_>) -> Filter {

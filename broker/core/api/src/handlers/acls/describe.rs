@@ -23,21 +23,12 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &DescribeAclsRequest<'a
         let message = "The filter contains UNKNOWN elements.";
         filter.is_unknown().then(|| Refusal::new(ErrorCode::InvalidRequest, message))
     });
-    let throttle_time_ms = context.head.throttle();
-    let answer = match refusal {
-        Some(refusal) => DescribeAclsResponse {
-            throttle_time_ms,
-            error_code: refusal.code.code(),
-            error_message: refusal.message,
-            ..DescribeAclsResponse::default()
-        },
-        None => DescribeAclsResponse {
-            throttle_time_ms,
-            resources: select(context, &filter).into(),
-            ..DescribeAclsResponse::default()
-        },
-    };
-    context.head.encode(&answer)
+    let mut response = DescribeAclsResponse { throttle_time_ms: context.head.throttle(), ..Default::default() };
+    match refusal {
+        Some(refusal) => (response.error_code, response.error_message) = (refusal.code.code(), refusal.message),
+        None => response.resources = select(context, &filter).into(),
+    }
+    context.head.encode(&response)
 }
 
 /// Returns the matching rules, grouped by resource pattern.

@@ -17,11 +17,9 @@ use ottla_metadata::decide::configs::{
 use ottla_metadata::decide::{Decision, Refusal};
 use ottla_metadata::image::{Resource, ResourceType, Settings};
 use ottla_wire::alter_configs_request::AlterableConfig as WholeConfig;
+use ottla_wire::alter_configs_response::AlterConfigsResourceResponse;
 use ottla_wire::incremental_alter_configs_request::AlterableConfig;
-use ottla_wire::{
-    AlterConfigsRequest, AlterConfigsResponse, ApiKey, ErrorCode, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
-};
+use ottla_wire::{AlterConfigsRequest, AlterConfigsResponse, ApiKey, Array, ErrorCode, IncrementalAlterConfigsRequest};
 
 use super::{check_right, loggers};
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, error_fields};
@@ -49,26 +47,13 @@ pub(crate) fn sort_incremental(
     context: &Context<'_>,
     request: &IncrementalAlterConfigsRequest<'_>,
 ) -> Result<Sorted<Vec<ConfigChange>>, Failure> {
-    let mut asked: Vec<(Resource, Checked<Vec<ConfigChange>>)> = Vec::new();
-    for resource in &request.resources {
-        let configs: Vec<_> = resource.configs.iter().collect();
-        let changes = changes_of(&configs);
-        asked.push((Resource::new(ResourceType(resource.resource_type), resource.resource_name), changes));
-    }
-    let (mut recorded, mut loggers, mut refused) = (Vec::new(), Vec::new(), Vec::new());
-    for (resource, changes) in once_each(&mut refused, asked) {
-        let checked = changes.and_then(|changes| {
-            check(context, &resource, || changed(context, &resource, &changes))?;
-            Ok(changes)
-        });
-        match checked {
-            Ok(changes) if resource.kind == ResourceType::BROKER_LOGGER => loggers.push((resource.name, changes)),
-            Ok(changes) => recorded.push((resource, changes)),
-            Err(refusal) => refused.push((resource, refusal)),
-        }
-    }
+    let asked =
+        request.resources.iter().map(|one| (named(one.resource_type, &one.resource_name), changes_of(&one.configs)));
+    let (mut recorded, mut refused) =
+        sort_by(asked.collect(), |resource, changes| check(context, resource, || changed(context, resource, changes)));
     context.ensure_decided()?;
-    refused.extend(loggers::alter(context, loggers, request.validate_only));
+    let levels = recorded.extract_if(.., |(resource, _)| resource.kind == ResourceType::BROKER_LOGGER);
+    refused.extend(loggers::alter(context, levels, request.validate_only));
     Ok((recorded, refused))
 }
 
@@ -86,29 +71,36 @@ pub(crate) fn handle(
 
 /// Validates each resource.
 pub(crate) fn sort(context: &Context<'_>, request: &AlterConfigsRequest<'_>) -> Result<Sorted<Settings>, Failure> {
-    let mut asked = Vec::new();
-    for resource in &request.resources {
-        let configs: Vec<_> = resource.configs.iter().collect();
-        let settings = settings_of(&configs);
-        asked.push((Resource::new(ResourceType(resource.resource_type), resource.resource_name), settings));
-    }
-    let (mut recorded, mut refused) = (Vec::new(), Vec::new());
-    for (resource, settings) in once_each(&mut refused, asked) {
-        let checked = settings.and_then(|settings| {
-            if resource.kind == ResourceType::BROKER_LOGGER {
-                // Only IncrementalAlterConfigs can change log levels.
-                return Err(unknown_type(resource.kind));
-            }
-            check(context, &resource, || Ok(properties(&settings)))?;
-            Ok(settings)
-        });
-        match checked {
-            Ok(settings) => recorded.push((resource, settings)),
+    let asked =
+        request.resources.iter().map(|one| (named(one.resource_type, &one.resource_name), settings_of(&one.configs)));
+    let sorted = sort_by(asked.collect(), |resource, settings| match resource.kind {
+        // Only IncrementalAlterConfigs can change log levels.
+        ResourceType::BROKER_LOGGER => Err(unknown_type(resource.kind)),
+        _ => check(context, resource, || Ok(properties(settings))),
+    });
+    context.ensure_decided()?;
+    Ok(sorted)
+}
+
+/// Refuses the resources that are listed more than once, are malformed, or fail `check`.
+fn sort_by<T>(asked: Vec<(Resource, Checked<T>)>, check: impl Fn(&Resource, &T) -> Checked<()>) -> Sorted<T> {
+    let (resources, mut seen) = (asked.iter().map(|(resource, _)| resource), BTreeSet::new());
+    let twice: BTreeSet<Resource> = resources.filter(move |resource| !seen.insert(*resource)).cloned().collect();
+    let repeated = Refusal::new(ErrorCode::InvalidRequest, "Each resource must appear at most once.");
+    let mut refused = Vec::from_iter(twice.iter().map(|resource| (resource.clone(), repeated.clone())));
+    let mut accepted = Vec::new();
+    for (resource, read) in asked.into_iter().filter(|(resource, _)| !twice.contains(resource)) {
+        match read.and_then(|read| check(&resource, &read).map(|()| read)) {
+            Ok(read) => accepted.push((resource, read)),
             Err(refusal) => refused.push((resource, refusal)),
         }
     }
-    context.ensure_decided()?;
-    Ok((recorded, refused))
+    (accepted, refused)
+}
+
+/// Returns the resource that an entry of a request or response names.
+pub(crate) fn named(kind: i8, name: &str) -> Resource {
+    Resource::new(ResourceType(kind), name)
 }
 
 /// Appends the records for the `tried` resources, and answers for both those and the refused ones.
@@ -136,15 +128,15 @@ fn conclude<T>(
 }
 
 /// Reads the changes of one resource of IncrementalAlterConfigs.
-pub(crate) fn changes_of(configs: &[AlterableConfig<'_>]) -> Checked<Vec<ConfigChange>> {
-    distinct(configs.iter().map(|config| config.name.as_ref()))?;
+pub(crate) fn changes_of<'a>(configs: &Array<'a, AlterableConfig<'a>>) -> Checked<Vec<ConfigChange>> {
+    distinct(configs.iter().map(|config| config.name))?;
     configs.iter().map(|config| change(config.config_operation, &config.name, config.value.as_deref())).collect()
 }
 
 /// Reads the settings of one resource of AlterConfigs.
-pub(crate) fn settings_of(configs: &[WholeConfig<'_>]) -> Checked<Settings> {
-    distinct(configs.iter().map(|config| config.name.as_ref()))?;
-    let setting = |config: &WholeConfig<'_>| {
+pub(crate) fn settings_of<'a>(configs: &Array<'a, WholeConfig<'a>>) -> Checked<Settings> {
+    distinct(configs.iter().map(|config| config.name))?;
+    let setting = |config: WholeConfig<'_>| {
         let value = config.value.as_deref().ok_or_else(|| null_value(&config.name))?;
         Ok((config.name.to_string(), value.to_owned()))
     };
@@ -171,18 +163,8 @@ fn change(operation: i8, name: &str, value: Option<&str>) -> Checked<ConfigChang
     Ok(ConfigChange { name: name.to_owned(), operation })
 }
 
-/// Refuses every resource that is listed more than once, and returns the others.
-fn once_each<T>(refused: &mut Vec<(Resource, Refusal)>, asked: Vec<(Resource, T)>) -> Vec<(Resource, T)> {
-    let mut seen = BTreeSet::new();
-    let twice: BTreeSet<Resource> =
-        asked.iter().map(|(resource, _)| resource.clone()).filter(|resource| !seen.insert(resource.clone())).collect();
-    let message = "Each resource must appear at most once.";
-    refused.extend(twice.iter().map(|resource| (resource.clone(), Refusal::new(ErrorCode::InvalidRequest, message))));
-    asked.into_iter().filter(|(resource, _)| !twice.contains(resource)).collect()
-}
-
 /// Checks that no configuration key is listed twice.
-fn distinct<'n>(mut names: impl Iterator<Item = &'n str>) -> Checked<()> {
+fn distinct<'n>(mut names: impl Iterator<Item = Cow<'n, str>>) -> Checked<()> {
     let mut seen = BTreeSet::new();
     if names.all(|name| seen.insert(name)) {
         return Ok(());
@@ -297,21 +279,17 @@ pub(crate) fn encode(
 ) -> Result<Encoded, Failure> {
     let refused = refused.iter().map(|(resource, refusal)| (resource, Some(refusal)));
     let all = tried.iter().map(|(resource, result)| (resource, result.as_ref().err())).chain(refused);
-    let throttle_time_ms = head.throttle();
-    let results = all.map(|(resource, refusal)| {
-        let (code, message) = error_fields(refusal);
-        (code, message, resource.kind.0, Cow::Owned(resource.name.clone()))
-    });
-    if head.api == ApiKey::AlterConfigs {
-        use ottla_wire::alter_configs_response::AlterConfigsResourceResponse;
-        let responses = results.map(|(error_code, error_message, resource_type, resource_name)| {
-            AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
-        });
-        return head.encode(&AlterConfigsResponse { throttle_time_ms, responses: responses.collect() });
-    }
-    use ottla_wire::incremental_alter_configs_response::AlterConfigsResourceResponse;
-    let responses = results.map(|(error_code, error_message, resource_type, resource_name)| {
+    let responses = all.map(|(resource, refusal)| {
+        let (error_code, error_message) = error_fields(refusal);
+        let (resource_type, resource_name) = (resource.kind.0, resource.name.as_str().into());
         AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
     });
-    head.encode(&IncrementalAlterConfigsResponse { throttle_time_ms, responses: responses.collect() })
+    let response = AlterConfigsResponse { throttle_time_ms: head.throttle(), responses: responses.collect() };
+    head.encode_in(&response, response_version(head))
+}
+
+/// Returns the version of AlterConfigs whose response is encoded like the one for `head`. Both APIs have the same fields,
+/// and IncrementalAlterConfigs is one version behind.
+pub(crate) fn response_version(head: Head) -> i16 {
+    head.version + i16::from(head.api == ApiKey::IncrementalAlterConfigs)
 }

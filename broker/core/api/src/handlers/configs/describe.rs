@@ -45,7 +45,7 @@ pub(crate) fn handle<'a>(
             refused += 1;
             Err((ErrorCode::PolicyViolation, "The response is full. Describe fewer resources at a time.".to_owned()))
         } else {
-            describe_selected(context, request, &resource)
+            describe_one(context, request, &resource)
         };
         if is_counted && let Ok(entries) = &described {
             room = room.saturating_sub(memory_of(entries).max(OTHER_BYTES_MIN));
@@ -84,22 +84,6 @@ impl Selection<'_> {
     }
 }
 
-fn describe_selected<'a>(
-    context: &Context<'a>,
-    request: &DescribeConfigsRequest<'a>,
-    resource: &DescribeConfigsResource<'a>,
-) -> Result<Vec<Described<'a>>, Undescribed> {
-    // An empty list means all keys, like null, because some clients cannot send null.
-    let keys = resource.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
-    let selection = Selection {
-        names: keys.map(Vec::from_iter),
-        synonyms: request.include_synonyms,
-        documentation: request.include_documentation && 3 <= context.version(),
-    };
-    let kind = ResourceType(resource.resource_type);
-    describe_one(context, &selection, kind, &resource.resource_name)
-}
-
 /// Returns whether the resource is an existing topic that the request has not listed before.
 fn is_new_topic(context: &Context<'_>, resource: &DescribeConfigsResource<'_>, seen: &mut BTreeSet<TopicId>) -> bool {
     ResourceType(resource.resource_type) == ResourceType::TOPIC
@@ -124,10 +108,16 @@ fn memory_of(entries: &[Described<'_>]) -> usize {
 
 fn describe_one<'a>(
     context: &Context<'a>,
-    selection: &Selection<'_>,
-    kind: ResourceType,
-    name: &str,
+    request: &DescribeConfigsRequest<'a>,
+    resource: &DescribeConfigsResource<'a>,
 ) -> Result<Vec<Described<'a>>, Undescribed> {
+    let selection = &Selection {
+        // An empty list means all keys, like null, because some clients cannot send null.
+        names: resource.configuration_keys.as_ref().filter(|keys| !keys.is_empty()).map(Vec::from_iter),
+        synonyms: request.include_synonyms,
+        documentation: request.include_documentation && 3 <= context.version(),
+    };
+    let (kind, name) = (ResourceType(resource.resource_type), &*resource.resource_name);
     check_right(context, Operation::DescribeConfigs, kind, name).map_err(|code| (code, code.message().to_owned()))?;
     let (image, config) = (context.view.image, context.view.config);
     let set = image.configs.properties(&Resource::new(kind, name));
@@ -210,7 +200,7 @@ fn of_authorizer(context: &Context<'_>, selection: &Selection<'_>) -> Vec<(Strin
 
 /// Returns the state that the shell and the authorizer report, as read-only entries.
 fn of_reports(context: &Context<'_>, selection: &Selection<'_>) -> impl Iterator<Item = describe::Described> {
-    let entries = context.view.reports.map(|reports| reports.entries()).unwrap_or_default();
+    let entries = context.view.hooks.reports.as_ref().map(|reports| reports.entries()).unwrap_or_default();
     entries.into_iter().chain(of_authorizer(context, selection)).map(|(name, value)| describe::Described {
         name,
         value: Some(value),
@@ -226,7 +216,7 @@ fn of_reports(context: &Context<'_>, selection: &Selection<'_>) -> impl Iterator
 }
 
 fn of_loggers<'a>(context: &Context<'a>, selection: &Selection<'_>) -> Vec<Described<'a>> {
-    let levels = context.view.loggers.levels().into_iter().filter(|(name, _)| selection.includes(name));
+    let levels = context.view.hooks.loggers.levels().into_iter().filter(|(name, _)| selection.includes(name));
     let entries = levels.map(|(name, level)| Described {
         name: Cow::Owned(name),
         value: Some(Cow::Borrowed(level)),

@@ -19,12 +19,6 @@ const TYPES: [ResourceType; 5] = [
 ];
 
 pub(crate) fn handle<'a>(context: &Context<'a>, request: &ListConfigResourcesRequest<'a>) -> Result<Encoded, Failure> {
-    let throttle_time_ms = context.head.throttle();
-    let refuse = |code: ErrorCode| ListConfigResourcesResponse {
-        throttle_time_ms,
-        error_code: code.code(),
-        ..ListConfigResourcesResponse::default()
-    };
     // Unlike `collect`, `extend` does not buffer the repeated types.
     let mut types = BTreeSet::new();
     types.extend(request.resource_types.iter().map(ResourceType));
@@ -33,15 +27,15 @@ pub(crate) fn handle<'a>(context: &Context<'a>, request: &ListConfigResourcesReq
     } else if types.is_empty() {
         types = BTreeSet::from(TYPES);
     }
-    let answer = if !context.allows(Operation::DescribeConfigs, Resource::Cluster) {
-        refuse(ErrorCode::ClusterAuthorizationFailed)
+    let mut response = ListConfigResourcesResponse { throttle_time_ms: context.head.throttle(), ..Default::default() };
+    if !context.allows(Operation::DescribeConfigs, Resource::Cluster) {
+        response.error_code = ErrorCode::ClusterAuthorizationFailed.code();
     } else if types.iter().any(|kind| !TYPES.contains(kind)) {
-        refuse(ErrorCode::UnsupportedVersion)
+        response.error_code = ErrorCode::UnsupportedVersion.code();
     } else {
-        let config_resources = types.iter().flat_map(|kind| of_type(context, *kind)).collect();
-        ListConfigResourcesResponse { throttle_time_ms, error_code: ErrorCode::None.code(), config_resources }
-    };
-    context.head.encode(&answer)
+        response.config_resources = types.iter().flat_map(|kind| of_type(context, *kind)).collect();
+    }
+    context.head.encode(&response)
 }
 
 fn of_type<'a>(context: &Context<'a>, kind: ResourceType) -> Vec<ConfigResource<'a>> {

@@ -3,7 +3,7 @@
 use ottla_audit::{Action, Kind};
 use ottla_metadata::decide::Refusal;
 use ottla_metadata::decide::configs::{ConfigChange, Operation};
-use ottla_metadata::image::{Resource, ResourceType};
+use ottla_metadata::image::Resource;
 use ottla_wire::ErrorCode;
 
 use crate::call::{Context, Loggers};
@@ -12,17 +12,16 @@ use crate::call::{Context, Loggers};
 /// `ErrorCode::None`.
 pub(super) fn alter(
     context: &Context<'_>,
-    resources: Vec<(String, Vec<ConfigChange>)>,
+    resources: impl Iterator<Item = (Resource, Vec<ConfigChange>)>,
     validate_only: bool,
 ) -> impl Iterator<Item = (Resource, Refusal)> {
-    resources.into_iter().map(move |(name, changes)| {
+    resources.map(move |(resource, changes)| {
         // All or nothing: every change is validated before the first is applied.
-        let checked = changes.iter().try_for_each(|change| check(context.view.loggers, change));
+        let checked = changes.iter().try_for_each(|change| check(context.view.hooks.loggers.as_ref(), change));
         let done = checked.and_then(|()| match validate_only {
             true => Ok(()),
-            false => changes.iter().try_for_each(|change| set(context, &name, change)),
+            false => changes.iter().try_for_each(|change| set(context, &resource.name, change)),
         });
-        let resource = Resource::new(ResourceType::BROKER_LOGGER, name);
         (resource, done.err().unwrap_or_else(|| Refusal::silent(ErrorCode::None)))
     })
 }
@@ -43,7 +42,7 @@ fn check(loggers: &dyn Loggers, change: &ConfigChange) -> Result<(), Refusal> {
 }
 
 fn set(context: &Context<'_>, node: &str, change: &ConfigChange) -> Result<(), Refusal> {
-    let loggers = context.view.loggers;
+    let loggers = &context.view.hooks.loggers;
     let old = loggers.levels().into_iter().find(|(name, _)| *name == change.name).map(|(_, level)| level);
     // In capitals, a level would make this line match searches for errors.
     let [old, new] = [old, level(change)].map(|level| level.map(str::to_lowercase));

@@ -105,8 +105,7 @@ impl Routed {
                 answers[position].read = read;
                 copied.insert(position, records);
             }
-            let known = apis.known();
-            answer_consumer(&late.context(apis.node.runtime().now(), known.view(&apis)), session_id, answers, &copied)
+            apis.resume(&late, |context| answer_consumer(context, session_id, answers, &copied))
         }))
     }
 }

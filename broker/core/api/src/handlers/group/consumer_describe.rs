@@ -11,35 +11,24 @@ use ottla_groups::{Reply, Request};
 use ottla_wire::consumer_group_describe_response::{Assignment, DescribedGroup, Member, TopicPartitions};
 use ottla_wire::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ErrorCode};
 
-use super::{GroupReply, Groups, check_consumer_groups, describable, shortened};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, OPERATIONS_OMITTED, Operation, Resource, now};
+use super::{Replies, check_consumer_groups, describable, may_describe_all, shortened};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Resource};
 
 /// The member types of KIP-1099.
 const CLASSIC_MEMBER: i8 = 0;
 const CONSUMER_MEMBER: i8 = 1;
 
 pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ConsumerGroupDescribeRequest<'_>) -> Answered {
-    let (groups, asked) = describable(context, check_consumer_groups(context), &request.group_ids);
-    let operations = request.include_authorized_operations;
-    if asked.is_empty() {
-        return answer(context, groups, operations, Vec::new()).map(now);
-    }
-    let questions = asked.into_iter().map(|group| (group.clone(), Request::ConsumerDescribe { group }));
-    apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
+    let groups = describable(context, check_consumer_groups(context), &request.group_ids);
+    let (question, operations) = (|group| Request::ConsumerDescribe { group }, request.include_authorized_operations);
+    apis.ask_groups(context, groups, question, move |context, replies| answer(context, operations, replies))
 }
 
-fn answer(
-    context: &Context<'_>,
-    groups: Groups,
-    operations: bool,
-    replies: Vec<GroupReply>,
-) -> Result<Encoded, Failure> {
-    let mut replies = replies.into_iter();
-    let groups = groups.into_iter().map(|(id, refusal)| {
-        let found = match refusal.map(Err).or_else(|| replies.next()) {
-            Some(Ok(Reply::ConsumerDescribe(found))) => found.and_then(|group| check_topics(context, group)),
-            Some(Err(code)) => Err(code.into()),
-            _ => Err(ErrorCode::UnknownServerError.into()),
+fn answer(context: &Context<'_>, operations: bool, replies: Replies) -> Result<Encoded, Failure> {
+    let groups = replies.map(|(id, reply)| {
+        let found = match reply {
+            Ok(Reply::ConsumerDescribe(found)) => found.and_then(|group| check_topics(context, group)),
+            other => Err(other.err().unwrap_or(ErrorCode::UnknownServerError).into()),
         };
         match found {
             Ok(group) => DescribedGroup {
@@ -48,11 +37,7 @@ fn answer(
                 assignment_epoch: group.target_epoch,
                 assignor_name: group.assignor.name().into(),
                 members: group.members.into_iter().map(|member| describe(context, member)).collect(),
-                authorized_operations: if operations {
-                    context.operations_on(Resource::Group(&id))
-                } else {
-                    OPERATIONS_OMITTED
-                },
+                authorized_operations: context.operations_if(operations, Resource::Group(&id)),
                 group_id: id.into(),
                 ..Default::default()
             },
@@ -72,7 +57,7 @@ fn check_topics(context: &Context<'_>, group: Description) -> Result<Description
     let partitions = group.members.iter().flat_map(|member| member.assignment.iter().chain(&member.target));
     let ids: BTreeSet<_> = partitions.map(|(topic, _)| *topic).collect();
     let topics = ids.into_iter().filter_map(|id| context.view.image.topics.get(id));
-    if topics.filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic.name.as_str()))).count() == 0 {
+    if may_describe_all(context, topics.map(|topic| topic.name.as_str())) {
         return Ok(group);
     }
     let message = "The group has described topic(s) that the client is not authorized to describe.";

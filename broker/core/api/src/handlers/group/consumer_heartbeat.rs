@@ -11,7 +11,7 @@ use ottla_vocabulary::{GroupId, MemberId, Offset, PartitionIndex, TopicId};
 use ottla_wire::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use ottla_wire::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, ErrorCode};
 
-use super::{GroupReply, check_consumer_groups, may, partitions, shortened};
+use super::{GroupReply, check_consumer_groups, may, may_describe_all, partitions, shortened};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, OwnedContext, Resource, now};
 
 /// From this version on, members choose their own ids (KIP-1082).
@@ -42,13 +42,10 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Consumer
         let image = this.node.image();
         let image_end = image.end;
         let matching = this.node.groups.match_topics(image, pattern.clone()).await;
-        let resolved = {
-            let known = this.known();
-            let context = late.context(this.node.runtime().now(), known.view(&this));
-            let resolved = resolve(&context, pattern, matching, image_end);
-            context.ensure_decided()?;
-            resolved
-        };
+        let resolved = this.resume(&late, |context| {
+            let resolved = resolve(context, pattern, matching, image_end);
+            context.ensure_decided().map(|()| resolved)
+        })?;
         Ok(match resolved {
             Ok(resolved) => call(Heartbeat { resolved: Some(resolved), ..heartbeat }).await,
             Err(refusal) => Ok(refused(refusal)),
@@ -60,10 +57,8 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Consumer
 fn authorize(context: &Context<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> Result<(), Refusal> {
     check_consumer_groups(context)?;
     may(context, Operation::Read, &request.group_id)?;
-    // Every topic is checked, so that a policy is asked about all of them in one round.
     let topics = request.subscribed_topic_names.iter().flatten();
-    let denied = topics.filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic))).count();
-    if denied == 0 { Ok(()) } else { Err(ErrorCode::TopicAuthorizationFailed.into()) }
+    if may_describe_all(context, topics) { Ok(()) } else { Err(ErrorCode::TopicAuthorizationFailed.into()) }
 }
 
 fn validate(context: &Context<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> Result<(), Refusal> {

@@ -7,7 +7,7 @@ use ottla_groups::{Reply, Request};
 use ottla_wire::delete_groups_response::DeletableGroupResult;
 use ottla_wire::{DeleteGroupsRequest, DeleteGroupsResponse, ErrorCode};
 
-use super::{GroupReply, Groups, named, partitions};
+use super::{GroupReply, Groups, named, paired, partitions};
 use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Target, now};
 
 pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &DeleteGroupsRequest<'_>) -> Answered {
@@ -37,9 +37,8 @@ fn code_of(reply: Option<&GroupReply>) -> ErrorCode {
 }
 
 fn answer(context: &Context<'_>, groups: Groups, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
-    let mut replies = replies.into_iter();
-    let results = groups.into_iter().map(|(id, refusal)| {
-        let code = refusal.unwrap_or_else(|| code_of(replies.next().as_ref()));
+    let results = paired(groups, replies).map(|(id, reply)| {
+        let code = code_of(Some(&reply));
         DeletableGroupResult { group_id: id.into(), error_code: code.code(), error_message: None }
     });
     let results = results.collect();

@@ -25,16 +25,11 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Heartbea
 }
 
 fn answer(context: &Context<'_>, reply: GroupReply) -> Result<Encoded, Failure> {
-    let code = reply.map_or_else(
-        |code| match code {
-            // As in Kafka, members are assumed to be alive while the coordinator is loading.
-            ErrorCode::CoordinatorLoadInProgress => ErrorCode::None,
-            code => code,
-        },
-        |reply| match reply {
-            Reply::Heartbeat(code) => code,
-            _ => ErrorCode::UnknownServerError,
-        },
-    );
+    let code = match reply {
+        // As in Kafka, members are assumed to be alive while the coordinator is loading.
+        Err(ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
+        Ok(Reply::Heartbeat(code)) | Err(code) => code,
+        Ok(_) => ErrorCode::UnknownServerError,
+    };
     context.head.encode(&HeartbeatResponse { throttle_time_ms: context.head.throttle(), error_code: code.code() })
 }

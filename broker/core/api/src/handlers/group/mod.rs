@@ -30,7 +30,7 @@ use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{GroupId, PartitionIndex};
 use ottla_wire::{Array, ErrorCode};
 
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, topics};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now, topics};
 
 /// A coordinator's reply, or why there is none: `NotCoordinator`, `CoordinatorLoadInProgress`, …
 pub(crate) type GroupReply = Result<Reply, ErrorCode>;
@@ -61,6 +61,21 @@ impl Apis {
         let questions = questions.map(move |(group, request)| (partition_of(&group), request));
         Ok(self.answer_later(context, async move { groups.handle_each(questions).await }, answer))
     }
+
+    /// Asks about each group that is not refused, and answers with all groups and their replies.
+    fn ask_groups(
+        self: &Arc<Self>,
+        context: &Context<'_>,
+        (groups, asked): (Groups, Vec<GroupId>),
+        question: impl Fn(GroupId) -> Request + Send + 'static,
+        answer: impl FnOnce(&Context<'_>, Replies) -> Result<Encoded, Failure> + Send + 'static,
+    ) -> Answered {
+        if asked.is_empty() {
+            return answer(context, paired(groups, Vec::new())).map(now);
+        }
+        let questions = asked.into_iter().map(move |group| (group.clone(), question(group)));
+        self.call_groups(context, questions, |context, replies| answer(context, paired(groups, replies)))
+    }
 }
 
 /// Returns a function that maps a group to its partition of `__consumer_offsets`, or to `None` while that topic does
@@ -73,6 +88,15 @@ pub(crate) fn partitions(image: &Image) -> impl Fn(&GroupId) -> Option<Partition
 
 /// The groups of a request, each with its error if it was refused before reaching the coordinator.
 type Groups = Vec<(String, Option<ErrorCode>)>;
+
+/// The groups of a request, each with its refusal or its coordinator's reply.
+type Replies = Box<dyn Iterator<Item = (String, GroupReply)>>;
+
+fn paired(groups: Groups, replies: Vec<GroupReply>) -> Replies {
+    let mut replies = replies.into_iter();
+    let mut next = move || replies.next().unwrap_or(Err(ErrorCode::UnknownServerError));
+    Box::new(groups.into_iter().map(move |(id, refusal)| (id, refusal.map_or_else(&mut next, Err))))
+}
 
 /// Returns all groups of a request, and separately the authorized ones. As in Kafka, a repeated group counts once; its
 /// description can be large.
@@ -106,6 +130,12 @@ fn describable(
 /// Checks that the peer may perform the operation on a group.
 pub(crate) fn may(context: &Context<'_>, operation: Operation, group: &str) -> Result<(), ErrorCode> {
     if context.allows(operation, Resource::Group(group)) { Ok(()) } else { Err(ErrorCode::GroupAuthorizationFailed) }
+}
+
+/// Returns whether the peer may describe all topics. Each is checked, so that a policy is asked about them in one round.
+fn may_describe_all(context: &Context<'_>, topics: impl IntoIterator<Item = impl AsRef<str>>) -> bool {
+    topics.into_iter().filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic.as_ref()))).count()
+        == 0
 }
 
 /// Checks that `group.version` and `group.coordinator.rebalance.protocols` enable consumer groups.

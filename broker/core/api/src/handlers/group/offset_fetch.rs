@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_groups::request::{Committed, Fetched, Partition};
+use ottla_groups::request::{Fetched, Partition};
 use ottla_groups::{Reply, Request};
 use ottla_vocabulary::{GroupId, MemberId, PartitionIndex, TopicId, TopicName, Uuid};
 use ottla_wire::offset_fetch_response::{
@@ -134,150 +134,99 @@ fn find(context: &Context<'_>, name: &str, id: Uuid) -> Result<(TopicName, Topic
     Ok((name, TopicId::default()))
 }
 
-/// One partition of the response, independent of the version.
-struct PartitionResult {
-    index: PartitionIndex,
-    committed: Option<Committed>,
-    code: ErrorCode,
-}
-
-impl PartitionResult {
-    fn of(index: PartitionIndex, fetched: Fetched) -> PartitionResult {
-        let code = fetched.as_ref().err().copied().unwrap_or(ErrorCode::None);
-        PartitionResult { index, committed: fetched.unwrap_or_default(), code }
-    }
-}
-
-/// One topic of the response.
+/// One topic of the response, independent of the version.
 struct TopicResult {
     name: String,
     id: Uuid,
-    partitions: Vec<PartitionResult>,
+    partitions: Vec<(PartitionIndex, Fetched)>,
 }
 
 fn answer(context: &Context<'_>, groups: Vec<Group>, replies: Vec<GroupReply>) -> Result<Encoded, Failure> {
-    let mut replies = replies.into_iter();
-    let mut answers = Vec::with_capacity(groups.len());
-    for group in groups {
-        let reply = match group.refusal {
-            Some(code) => Err(code),
-            None => match replies.next() {
-                Some(Ok(Reply::OffsetFetch(offsets))) => offsets,
-                Some(Err(code)) => Err(code),
-                _ => Err(ErrorCode::UnknownServerError),
-            },
+    let mut response = OffsetFetchResponse { throttle_time_ms: context.head.throttle(), ..Default::default() };
+    let (mut replies, mut answered) = (replies.into_iter(), Vec::with_capacity(groups.len()));
+    for Group { id, refusal, topics } in groups {
+        let reply = match refusal.map(Err).or_else(|| replies.next()) {
+            Some(Ok(Reply::OffsetFetch(offsets))) => offsets,
+            Some(Err(code)) => Err(code),
+            _ => Err(ErrorCode::UnknownServerError),
         };
-        let result = match reply {
-            Err(code) if context.version() < TOP_LEVEL_ERROR => Ok(refuse_each(group.topics, code)),
-            reply => topic_results(context, group.topics, reply),
+        let (error_code, topics) = match (reply, topics) {
+            (Ok(offsets), None) => (0, all_results(context, offsets)),
+            (Ok(offsets), Some(asked)) => {
+                let mut offsets = offsets.into_iter();
+                let mut next = || offsets.next().map_or(Ok(None), |(_, fetched)| fetched);
+                (0, results(asked, |refusal| refusal.map_or_else(&mut next, Err)))
+            }
+            // Without the error in every partition, an old client would conclude that nothing is committed.
+            (Err(code), Some(asked)) if context.version() < TOP_LEVEL_ERROR => (0, results(asked, |_| Err(code))),
+            (Err(_), None) if context.version() < TOP_LEVEL_ERROR => (0, Vec::new()),
+            (Err(code), _) => (code.code(), Vec::new()),
         };
-        answers.push((group.id, result));
+        if MANY_GROUPS <= context.version() {
+            let topics = topics.into_iter().map(topic_response).collect();
+            answered.push(OffsetFetchResponseGroup { group_id: id.into(), topics, error_code });
+        } else {
+            (response.error_code, response.topics) = (error_code, topics.into_iter().map(old_topic_response).collect());
+        }
     }
-    let throttle_time_ms = context.head.throttle();
-    if MANY_GROUPS <= context.version() {
-        let groups = answers.into_iter().map(|(id, result)| group_response(id, result));
-        let groups = groups.collect();
-        return context.head.encode(&OffsetFetchResponse { throttle_time_ms, groups, ..Default::default() });
-    }
-    let (code, topics) = match answers.pop() {
-        Some((_, Ok(topics))) => (ErrorCode::None, topics),
-        Some((_, Err(code))) => (code, Vec::new()),
-        None => (ErrorCode::UnknownServerError, Vec::new()),
-    };
-    let topics = topics.into_iter().map(topic_response).collect();
-    context.head.encode(&OffsetFetchResponse {
-        throttle_time_ms,
-        topics,
-        error_code: code.code(),
-        ..Default::default()
-    })
+    context.head.encode(&OffsetFetchResponse { groups: answered.into(), ..response })
 }
 
-/// Returns the response topics of one group: the requested ones, or all that have offsets.
-fn topic_results(
-    context: &Context<'_>,
-    asked: Option<Vec<Topic>>,
-    reply: Result<Vec<(Partition, Fetched)>, ErrorCode>,
-) -> Result<Vec<TopicResult>, ErrorCode> {
-    let offsets = reply?;
-    let Some(asked) = asked else { return Ok(all_topic_results(context, offsets)) };
-    let mut offsets = offsets.into_iter();
-    let topics = asked.into_iter().map(|topic| {
-        let partitions = topic.partitions.into_iter().map(|index| match topic.refusal {
-            Some(code) => PartitionResult { index, committed: None, code },
-            None => PartitionResult::of(index, offsets.next().map_or(Ok(None), |(_, fetched)| fetched)),
-        });
-        TopicResult { name: topic.name, id: topic.id, partitions: partitions.collect() }
-    });
-    Ok(topics.collect())
-}
-
-/// Repeats a top-level error for every partition. Otherwise an old client would conclude that nothing is committed.
-fn refuse_each(asked: Option<Vec<Topic>>, code: ErrorCode) -> Vec<TopicResult> {
-    let topics = asked.into_iter().flatten().map(|topic| {
-        let partitions = topic.partitions.into_iter().map(|index| PartitionResult { index, committed: None, code });
-        TopicResult { name: topic.name, id: topic.id, partitions: partitions.collect() }
+/// Returns the requested topics. `fetched` gives the result of each partition, from the refusal of its topic.
+fn results(asked: Vec<Topic>, mut fetched: impl FnMut(Option<ErrorCode>) -> Fetched) -> Vec<TopicResult> {
+    let topics = asked.into_iter().map(|Topic { name, id, refusal, partitions }| TopicResult {
+        name,
+        id,
+        partitions: partitions.into_iter().map(|index| (index, fetched(refusal))).collect(),
     });
     topics.collect()
 }
 
-fn all_topic_results(context: &Context<'_>, offsets: Vec<(Partition, Fetched)>) -> Vec<TopicResult> {
+/// Returns all topics that have offsets.
+fn all_results(context: &Context<'_>, offsets: Vec<(Partition, Fetched)>) -> Vec<TopicResult> {
     let mut topics: Vec<TopicResult> = Vec::new();
-    for (partition, committed) in offsets {
-        let name = partition.topic.as_str();
+    for (partition, fetched) in offsets {
+        let (name, result) = (partition.topic.as_str(), (partition.partition, fetched));
         if !context.allows_quietly(Operation::Describe, Resource::Topic(name)) {
             continue;
         }
-        let known = context.view.image.topics.by_text(name).map(|topic| topic.id.0);
-        // A deleted topic has no id to identify it by.
-        if BY_ID <= context.version() && known.is_none() {
-            continue;
-        }
-        if topics.last().is_none_or(|last| last.name != name) {
-            topics.push(TopicResult { name: name.to_owned(), id: known.unwrap_or_default(), partitions: Vec::new() });
-        }
-        if let Some(topic) = topics.last_mut() {
-            topic.partitions.push(PartitionResult::of(partition.partition, committed));
+        let id = context.view.image.topics.by_text(name).map(|topic| topic.id.0);
+        match topics.last_mut() {
+            // A deleted topic has no id to identify it by.
+            _ if BY_ID <= context.version() && id.is_none() => {}
+            Some(last) if last.name == name => last.partitions.push(result),
+            _ => {
+                topics.push(TopicResult { name: name.to_owned(), id: id.unwrap_or_default(), partitions: vec![result] })
+            }
         }
     }
     topics
 }
 
-fn group_response<'a>(id: String, result: Result<Vec<TopicResult>, ErrorCode>) -> OffsetFetchResponseGroup<'a> {
-    let (error_code, topics) = match result {
-        Ok(topics) => (ErrorCode::None.code(), topics),
-        Err(code) => (code.code(), Vec::new()),
-    };
-    let topics = topics.into_iter().map(|topic| {
-        let partitions = topic.partitions.into_iter().map(|partition| {
-            let (offset, epoch, metadata) = parts(partition.committed);
-            OffsetFetchResponsePartitions {
-                partition_index: partition.index.0,
-                committed_offset: offset,
-                committed_leader_epoch: epoch,
-                metadata: Some(metadata.into()),
-                error_code: partition.code.code(),
-            }
-        });
-        OffsetFetchResponseTopics { name: topic.name.into(), topic_id: topic.id, partitions: partitions.collect() }
-    });
-    OffsetFetchResponseGroup { group_id: id.into(), topics: topics.collect(), error_code }
+fn topic_response<'a>(TopicResult { name, id, partitions }: TopicResult) -> OffsetFetchResponseTopics<'a> {
+    let partitions = partitions.into_iter().map(partition_response).collect();
+    OffsetFetchResponseTopics { name: name.into(), topic_id: id, partitions }
 }
 
-fn topic_response<'a>(topic: TopicResult) -> OffsetFetchResponseTopic<'a> {
-    let partitions = topic.partitions.into_iter().map(|partition| {
-        let (offset, epoch, metadata) = parts(partition.committed);
-        OffsetFetchResponsePartition {
-            partition_index: partition.index.0,
-            committed_offset: offset,
-            committed_leader_epoch: epoch,
-            metadata: Some(metadata.into()),
-            error_code: partition.code.code(),
-        }
+fn old_topic_response<'a>(topic: TopicResult) -> OffsetFetchResponseTopic<'a> {
+    let partitions = topic.partitions.into_iter().map(partition_response).map(|one| OffsetFetchResponsePartition {
+        partition_index: one.partition_index,
+        committed_offset: one.committed_offset,
+        committed_leader_epoch: one.committed_leader_epoch,
+        metadata: one.metadata,
+        error_code: one.error_code,
     });
     OffsetFetchResponseTopic { name: topic.name.into(), partitions: partitions.collect() }
 }
 
-fn parts(committed: Option<Committed>) -> (i64, i32, String) {
-    committed.map_or((NOTHING, -1, String::new()), |one| (one.offset.0, one.leader_epoch.0, one.metadata))
+fn partition_response<'a>((index, fetched): (PartitionIndex, Fetched)) -> OffsetFetchResponsePartitions<'a> {
+    let error_code = fetched.as_ref().map_or_else(|code| code.code(), |_| 0);
+    let committed = fetched.unwrap_or_default();
+    OffsetFetchResponsePartitions {
+        partition_index: index.0,
+        committed_offset: committed.as_ref().map_or(NOTHING, |one| one.offset.0),
+        committed_leader_epoch: committed.as_ref().map_or(-1, |one| one.leader_epoch.0),
+        metadata: Some(committed.map(|one| one.metadata).unwrap_or_default().into()),
+        error_code,
+    }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use ottla_commit_log::retain::RetentionPreview;
 use ottla_peers::{PeerAnswer, PeerError, accepted};
-use ottla_vocabulary::{Offset, PartitionIndex};
+use ottla_vocabulary::Offset;
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_wire::{ErrorCode, ListOffsetsRequest, ListOffsetsResponse};
@@ -29,16 +29,10 @@ pub(super) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &List
     let mut seen = BTreeSet::new();
     for topic in &request.topics {
         let known = topics::of_name(context, Operation::DescribeConfigs, &topic.name);
-        let partitions = topic.partitions.iter().map(|partition| {
-            let index = PartitionIndex(partition.partition_index);
-            let work = known.and_then(|found| {
-                topics::has_partition(found, index)?;
-                seen.insert((found.id, index)).then_some(()).ok_or(ErrorCode::InvalidRequest)
-            });
-            PartitionWork { index, work }
-        });
-        let (id, partitions) = (known.map(|found| found.id).unwrap_or_default(), partitions.collect());
-        topics.push(TopicWork { name: topic.name.clone(), id, partitions });
+        let partitions = topic.partitions.iter().map(|one| (one.partition_index, ()));
+        topics.push(TopicWork::of(topic.name, known, partitions, |found, index, ()| {
+            if seen.insert((found.id, index)) { Ok(()) } else { Err(ErrorCode::InvalidRequest) }
+        }));
     }
     let (ms, bytes, wall) = (request.retention_ms, request.retention_bytes, context.now.wall);
     let preview = |id, index, ()| {

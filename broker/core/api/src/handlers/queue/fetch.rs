@@ -77,20 +77,16 @@ pub(crate) fn handle(
     let (apis, late) = (Arc::clone(apis), OwnedContext::of(context));
     Ok(MaybeReady::Later(Box::pin(async move {
         let mut acknowledged = saved.await;
-        let is_allowed = || {
-            let known = apis.known();
-            let context = late.context(apis.node.runtime().now(), known.view(&apis));
+        let is_allowed = |context: &Context<'_>| {
             context.view.image.end == checked_at
                 || (context.allows(Operation::Read, Resource::Group(&group))
-                    && ids.iter().all(|id| topics::of_id(&context, Operation::Read, *id).is_ok()))
+                    && ids.iter().all(|id| topics::of_id(context, Operation::Read, *id).is_ok()))
         };
-        fetched.extend(apis.node.queues.fetch(fetch, is_allowed).await);
+        fetched.extend(apis.node.queues.fetch(fetch, || apis.resume(&late, is_allowed)).await);
         for place in added.iter().chain(fetched.keys()) {
             acknowledged.entry(*place).or_insert(Ok(()));
         }
-        let known = apis.known();
-        let context = late.context(apis.node.runtime().now(), known.view(&apis));
-        let reply = answer(&apis, &context, acknowledged, fetched, lock_millis);
+        let reply = apis.resume(&late, |context| answer(&apis, context, acknowledged, fetched, lock_millis));
         reply.map_or_else(|failure| Answer::Close(failure.close(late.head)), Answer::Reply)
     })))
 }
@@ -102,12 +98,8 @@ fn partitions(request: &ShareFetchRequest<'_>, budget: &mut Budget) -> Result<(N
         for partition in &topic.partitions {
             let batches = partition.acknowledgement_batches.iter();
             let batches = batches.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types));
-            named.add(
-                (TopicId(topic.topic_id), PartitionIndex(partition.partition_index)),
-                batches,
-                request.is_renew_ack,
-                budget,
-            )?;
+            let place = (TopicId(topic.topic_id), PartitionIndex(partition.partition_index));
+            named.add(place, batches, request.is_renew_ack, budget)?;
         }
     }
     for topic in &request.forgotten_topics_data {

@@ -31,16 +31,20 @@ impl Sender {
     pub(crate) fn of_fetch(replica: NodeId) -> Sender {
         if replica.0 < 0 { Sender::Unnamed } else { Sender::Node(replica) }
     }
+
+    /// Returns whether the peer may act in this role.
+    pub(crate) fn is_allowed(self, context: &Context<'_>) -> bool {
+        match self {
+            Sender::Node(node) => context.allows_as_node(node),
+            Sender::Unnamed => context.allows(Operation::ClusterAction, Resource::Cluster),
+            Sender::Administrator => context.allows(Operation::Alter, Resource::Cluster),
+        }
+    }
 }
 
 /// Returns why a request is refused as a whole: the peer may not act in this role, or names another cluster.
 pub(crate) fn refusal(context: &Context<'_>, sender: Sender, cluster_id: Option<&str>) -> Option<ErrorCode> {
-    let is_allowed = match sender {
-        Sender::Node(node) => context.allows_as_node(node),
-        Sender::Unnamed => context.allows(Operation::ClusterAction, Resource::Cluster),
-        Sender::Administrator => context.allows(Operation::Alter, Resource::Cluster),
-    };
-    if !is_allowed {
+    if !sender.is_allowed(context) {
         // A denial halts a node of Apache Kafka. Like Kafka's controllers, we deny nothing for good before the ACLs load.
         let is_early = context.view.image.end == Offset::ZERO;
         return Some(if is_early { ErrorCode::UnknownServerError } else { ErrorCode::ClusterAuthorizationFailed });

@@ -5,11 +5,12 @@
 use std::sync::Arc;
 
 use ottla_transactions::{Producer, Reply, Request};
+use ottla_vocabulary::ProducerId;
 use ottla_waiting::MaybeReady;
 use ottla_wire::{ErrorCode, InitProducerIdRequest, InitProducerIdResponse};
 
 use super::{code_for, may};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, millis};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, millis, now};
 
 /// The first version that knows PRODUCER_FENCED.
 const PRODUCER_FENCED: i16 = 4;
@@ -21,8 +22,12 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &InitProd
     }
     // An idempotent producer always gets a new id, even if it already has one.
     let checked = if may_write(context) { resumes(request) } else { Err(ErrorCode::ClusterAuthorizationFailed) };
-    let id = checked.map_or_else(|code| MaybeReady::Now(Err(code)), |_| apis.node.producer_ids.next());
-    apis.answer_with(context, id, |context, id| answer(context, id.map(|id| Producer::new(id.0, 0))))
+    let answer =
+        |context: &Context<'_>, id: Result<ProducerId, _>| answer(context, id.map(|id| Producer::new(id.0, 0)));
+    match checked.map_or_else(|code| MaybeReady::Now(Err(code)), |_| apis.node.producer_ids.next()) {
+        MaybeReady::Now(id) => answer(context, id).map(now),
+        MaybeReady::Later(id) => Ok(apis.answer_later(context, id, answer)),
+    }
 }
 
 fn transactional(context: &Context<'_>, id: &str, request: &InitProducerIdRequest<'_>) -> Result<Request, ErrorCode> {

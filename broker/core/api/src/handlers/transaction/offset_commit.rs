@@ -6,12 +6,12 @@ use std::sync::Arc;
 use ottla_groups::Reply;
 use ottla_groups::request::{Commit, Identity, OffsetCommit};
 use ottla_transactions::{Producer, TransactionVersion, TransactionalId};
-use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, TopicId};
+use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset};
 use ottla_wire::txn_offset_commit_response::{TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic};
 use ottla_wire::{ErrorCode, TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use super::may;
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, TopicWork, now};
 use crate::handlers::group::offset_commit::{Offsets, Topic, codes};
 use crate::handlers::group::{self, GroupReply, partitions};
 
@@ -35,12 +35,12 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &TxnOffse
                 leader_epoch: LeaderEpoch(partition.committed_leader_epoch),
                 metadata: partition.committed_metadata.unwrap_or_default().into_owned(),
             };
-            (PartitionIndex(partition.partition_index), commit)
+            (partition.partition_index, commit)
         });
-        read.add(context, &topic.name, TopicId(topic.topic_id), commits);
+        read.add(context, &topic.name, topic.topic_id, commits);
     }
     context.ensure_decided()?;
-    let (topics, offsets) = read.finish();
+    let (topics, offsets) = (read.topics, read.accepted);
     if offsets.is_empty() {
         return answer(context, topics, Ok(Reply::OffsetCommit(Vec::new()))).map(now);
     }
@@ -65,12 +65,12 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &TxnOffse
 }
 
 fn answer(context: &Context<'_>, topics: Vec<Topic>, reply: GroupReply) -> Result<Encoded, Failure> {
-    let topics = codes(topics, reply).map(|(name, topic_id, codes)| {
-        let partitions = codes.into_iter().map(|(index, code)| TxnOffsetCommitResponsePartition {
-            partition_index: index.0,
-            error_code: known_code(context.version(), code).code(),
+    let topics = codes(topics, reply).map(|TopicWork { name, id, partitions }| {
+        let partitions = partitions.iter().map(|one| TxnOffsetCommitResponsePartition {
+            partition_index: one.index.0,
+            error_code: known_code(context.version(), one.work).code(),
         });
-        TxnOffsetCommitResponseTopic { name: name.into(), topic_id, partitions: partitions.collect() }
+        TxnOffsetCommitResponseTopic { name, topic_id: id.0, partitions: partitions.collect() }
     });
     let topics = topics.collect();
     context.head.encode(&TxnOffsetCommitResponse { throttle_time_ms: context.head.throttle(), topics })

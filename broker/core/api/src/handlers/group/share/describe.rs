@@ -12,30 +12,22 @@ use ottla_wire::share_group_describe_response::{Assignment, DescribedGroup, Memb
 use ottla_wire::{ErrorCode, ShareGroupDescribeRequest, ShareGroupDescribeResponse};
 
 use super::check_enabled;
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource};
-use crate::handlers::group::{GroupReply, Groups, describable, shortened};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Resource};
+use crate::handlers::group::{Replies, describable, may_describe_all, shortened};
 
 pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &ShareGroupDescribeRequest<'_>) -> Answered {
-    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids);
-    let describe = |group| Request::Share { group, request: Box::new(share::request::Request::Describe) };
-    let questions = asked.into_iter().map(move |group| (group.clone(), describe(group)));
+    let groups = describable(context, check_enabled(context), &request.group_ids);
+    let question = |group| Request::Share { group, request: Box::new(share::request::Request::Describe) };
     let operations = request.include_authorized_operations;
-    apis.call_groups(context, questions, move |context, replies| answer(context, groups, operations, replies))
+    apis.ask_groups(context, groups, question, move |context, replies| answer(context, operations, replies))
 }
 
-fn answer(
-    context: &Context<'_>,
-    groups: Groups,
-    operations: bool,
-    replies: Vec<GroupReply>,
-) -> Result<Encoded, Failure> {
-    let mut replies = replies.into_iter();
-    let groups = groups.into_iter().map(|(id, refusal)| {
-        let found = match refusal.map(Err).or_else(|| replies.next()) {
-            Some(Ok(Reply::Share(Ok(Answer::Description(group))))) => describe(context, &group),
-            Some(Ok(Reply::Share(Err(refusal)))) => Err(refusal),
-            Some(Err(code)) => Err(code.into()),
-            _ => Err(ErrorCode::UnknownServerError.into()),
+fn answer(context: &Context<'_>, operations: bool, replies: Replies) -> Result<Encoded, Failure> {
+    let groups = replies.map(|(id, reply)| {
+        let found = match reply {
+            Ok(Reply::Share(Ok(Answer::Description(group)))) => describe(context, &group),
+            Ok(Reply::Share(Err(refusal))) => Err(refusal),
+            other => Err(other.err().unwrap_or(ErrorCode::UnknownServerError).into()),
         };
         let group = match found {
             Ok(group) if operations => {
@@ -72,7 +64,7 @@ fn describe<'a>(context: &Context<'a>, group: &Description) -> Result<DescribedG
         }
     });
     let members = members.collect();
-    if 0 < names.into_iter().filter(|name| !context.allows(Operation::Describe, Resource::Topic(name))).count() {
+    if !may_describe_all(context, names) {
         let message = "The group has described topic(s) that the client is not authorized to describe.";
         return Err(Refusal::new(ErrorCode::TopicAuthorizationFailed, message));
     }

@@ -12,7 +12,8 @@ use ottla_wire::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use ottla_wire::{ErrorCode, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
 use super::{check_enabled, may, shortened};
-use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, Resource, now};
+use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
+use crate::handlers::group::may_describe_all;
 
 /// The length of a UUID with hyphens, which is Kafka's limit.
 const MEMBER_ID_LENGTH_MAX: usize = 36;
@@ -46,9 +47,8 @@ fn check(context: &Context<'_>, request: &ShareGroupHeartbeatRequest<'_>) -> Res
     if !(1..=MEMBER_ID_LENGTH_MAX).contains(&request.member_id.encode_utf16().count()) {
         return Err(ErrorCode::InvalidRequest.into());
     }
-    // Every topic is checked, so that a policy is asked about all of them in one round.
     let topics = || request.subscribed_topic_names.iter().flatten();
-    if 0 < topics().filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic))).count() {
+    if !may_describe_all(context, topics()) {
         return Err(ErrorCode::TopicAuthorizationFailed.into());
     }
     let (epoch, is_blank) = (request.member_epoch, |text: &str| text.chars().all(|character| character <= ' '));

@@ -16,7 +16,7 @@ use ottla_wire::{ErrorCode, StreamsGroupDescribeRequest, StreamsGroupDescribeRes
 
 use super::check_enabled;
 use super::topology::may_describe;
-use crate::call::{Answered, Apis, Context, OPERATIONS_OMITTED, Resource};
+use crate::call::{Answered, Apis, Context, Resource};
 use crate::handlers::group::{GroupReply, describable, shortened};
 
 /// The statuses of a topology description (KIP-1331). Only a plug-in of Kafka stores descriptions.
@@ -24,17 +24,15 @@ const NOT_REQUESTED: i8 = 0;
 const NOT_STORED: i8 = 1;
 
 pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &StreamsGroupDescribeRequest<'_>) -> Answered {
-    let (groups, asked) = describable(context, check_enabled(context), &request.group_ids);
+    let groups = describable(context, check_enabled(context), &request.group_ids);
     let operations = request.include_authorized_operations;
     let status = if request.include_topology_description { NOT_STORED } else { NOT_REQUESTED };
-    let questions = asked.into_iter().map(|group| (group.clone(), Request::StreamsDescribe { group }));
-    apis.call_groups(context, questions, move |context, replies| {
-        let mut replies = replies.into_iter();
-        let groups = groups.into_iter().map(|(id, refusal)| {
-            let group = match authorize(context, refusal.map(Err).or_else(|| replies.next())) {
+    let question = |group| Request::StreamsDescribe { group };
+    apis.ask_groups(context, groups, question, move |context, replies| {
+        let groups = replies.map(|(id, reply)| {
+            let group = match authorize(context, reply) {
                 Ok(group) => {
-                    let authorized_operations =
-                        if operations { context.operations_on(Resource::Group(&id)) } else { OPERATIONS_OMITTED };
+                    let authorized_operations = context.operations_if(operations, Resource::Group(&id));
                     DescribedGroup { authorized_operations, topology_description_status: status, ..describe(group) }
                 }
                 Err(Refusal { code, message }) => DescribedGroup {
@@ -50,8 +48,8 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &StreamsG
     })
 }
 
-fn authorize(context: &Context<'_>, reply: Option<GroupReply>) -> Result<Description, Refusal> {
-    let Some(Reply::StreamsDescribe(found)) = reply.transpose()? else {
+fn authorize(context: &Context<'_>, reply: GroupReply) -> Result<Description, Refusal> {
+    let Reply::StreamsDescribe(found) = reply? else {
         return Err(ErrorCode::UnknownServerError.into());
     };
     let group = found?;

@@ -9,7 +9,8 @@ use ottla_vocabulary::TopicName;
 use ottla_wire::streams_group_heartbeat_request::{self as wire, TopicInfo};
 use ottla_wire::{Array, ErrorCode};
 
-use crate::call::{Context, Operation, Resource};
+use crate::call::Context;
+use crate::handlers::group::may_describe_all;
 
 /// Copies a topology out of the request. Of subtopologies with the same id, only the last remains.
 pub(super) fn read(topology: &wire::Topology<'_>) -> Topology {
@@ -42,10 +43,9 @@ pub(super) fn check_topics(context: &Context<'_>, topology: &Topology) -> Result
     if may_describe(context, topology) { Ok(()) } else { Err(ErrorCode::TopicAuthorizationFailed.into()) }
 }
 
-/// Returns whether the peer may describe all topics. Each is checked, so that a policy is asked about them in one round.
+/// Returns whether the peer may describe all topics of a topology.
 pub(super) fn may_describe(context: &Context<'_>, topology: &Topology) -> bool {
-    let topics: BTreeSet<&str> = topology.topics().collect();
-    topics.into_iter().filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic))).count() == 0
+    may_describe_all(context, BTreeSet::from_iter(topology.topics()))
 }
 
 fn read_topics<'a>(topics: &Array<'a, TopicInfo<'a>>) -> Vec<InternalTopic> {
