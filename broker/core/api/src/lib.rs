@@ -13,8 +13,8 @@
 //! to the node), or the controller, in which case the handler runs on the controller thread. The work itself is in
 //! `replicas`, `coordinators` and `controller`, message encoding in `wire`, and decisions about the cluster in `metadata`.
 //!
-//! To add an API, write a file in `handlers` like its neighbours. Add one line to [`served`], one to
-//! `dispatch/refusals.rs`, and one to a table in `dispatch/request.rs` or `dispatch/controller.rs`.
+//! To add an API, write a file in `handlers` like its neighbours. Add one line to `dispatch/refusals.rs`, and one to
+//! a table in `dispatch/request.rs` or `dispatch/controller.rs`.
 //!
 //! Reading order: `dispatch/request`, `call/context` (input of every handler), `call/answer` (output). Typical handlers:
 //! `describe_cluster` answers from the context, `list_offsets` calls partitions, `group/heartbeat` calls a coordinator,
@@ -36,3 +36,13 @@ pub use dispatch::cost::{Cost, REPORTS, has_node_client_id};
 pub use dispatch::wide::{ENTRY_BYTES, Purpose};
 pub use handlers::produce::{expects_no_response, is_produce};
 pub use handlers::sasl::{self, PendingLogin, Session, Step};
+
+/// The parts whose tests need more than the requests to a single node can show.
+#[doc(hidden)]
+pub mod internals {
+    pub use crate::call::Head;
+    pub use crate::call::topics::distinct_partitions;
+    pub use crate::dispatch::refusals::REFUSABLE_KEYS;
+    pub use crate::handlers::envelope::{client_of, is_forwarded, unwrap_response, wrap};
+    pub use crate::handlers::group::list::merge_lists;
+}
