@@ -191,7 +191,10 @@ impl Log {
         let former_epochs = self.assign_epochs(found);
         let aborted = self.producers.aborted_by(found);
         if let Err(fault) = self.write_batches(slices, &summaries, &aborted) {
-            self.restore_epochs(former_epochs);
+            // Otherwise, when the leader resends records of an earlier epoch, that epoch would appear to start there.
+            if let Some(former) = former_epochs {
+                self.epochs = former;
+            }
             return Err(AppendError::Storage(match fault {
                 AppendFault::Refused(error) => self.noted(error),
                 AppendFault::Torn(error) => {
@@ -249,14 +252,6 @@ impl Log {
         }
         self.are_epochs_unwritten |= former.is_some();
         former
-    }
-
-    /// Removes epochs whose records could not be written. Otherwise, when the leader resends records of an earlier
-    /// epoch, that epoch would appear to start there.
-    fn restore_epochs(&mut self, former: Option<EpochHistory>) {
-        if let Some(former) = former {
-            self.epochs = former;
-        }
     }
 }
 

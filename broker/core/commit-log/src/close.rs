@@ -65,9 +65,7 @@ impl Log {
     fn sync_last_files(&mut self) -> Result<(), FileError> {
         let (place, active) = self.active();
         active.sync_cut(place)?;
-        for descriptor in active.index_descriptors(place, &INDEXES)? {
-            descriptor.sync()?;
-        }
+        active.sync_indexes(place, &INDEXES)?;
         self.note_folder_unsynced();
         self.begin_flush()?.map_or(Ok(()), |work| self.finish_flush(work.run_in_turn()))
     }

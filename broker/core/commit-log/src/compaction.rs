@@ -170,7 +170,7 @@ impl RecoveryPoints {
 impl Compaction {
     /// Returns the progress of the pass.
     pub fn progress(&self) -> CompactionProgress {
-        CompactionProgress { map_utilization: self.filter.map_utilization(), ..self.progress }
+        CompactionProgress { map_utilization: self.filter.map.utilization(), ..self.progress }
     }
 
     /// Returns the memory of the key map and of the buffers for reading and writing.
@@ -221,7 +221,7 @@ impl Compaction {
                 Some(group) => group.take(source, bytes, &mut self.filter, &mut self.progress)?,
                 None => self.progress.mapped_bytes += self.filter.map(source, bytes)?,
             }
-            if source.is_at_end() || (self.is_mapping && self.filter.is_map_full()) {
+            if source.is_at_end() || (self.is_mapping && self.filter.map.is_full()) {
                 self.source = None;
             }
         }
@@ -233,7 +233,7 @@ impl Compaction {
 
     /// Returns the end of the records and markers on which the result depends.
     fn applied_end(&self) -> Offset {
-        if self.filter.unended.is_empty() { self.filter.mapped_end() } else { self.committed }
+        if self.filter.unended.is_empty() { self.filter.mapped.end } else { self.committed }
     }
 }
 
@@ -267,11 +267,11 @@ impl Log {
             return Ok(true);
         }
         if pass.group.as_ref().is_none_or(|group| group.is_sealed) {
-            pass.group = self.next_group(pass.next, pass.filter.mapped_end());
+            pass.group = self.next_group(pass.next, pass.filter.mapped.end);
         }
         let Some(group) = &mut pass.group else {
             self.record_pass(pass.applied_end(), None)?;
-            self.cleaned = self.cleaned.max(pass.filter.mapped_end());
+            self.cleaned = self.cleaned.max(pass.filter.mapped.end);
             self.check();
             return Ok(false);
         };
@@ -318,7 +318,7 @@ impl Log {
             return Ok(true);
         }
         let index = self.segment_of(pass.next);
-        if pass.filter.is_map_full() || pass.filter.limit() <= pass.next.max(self.segments[index].base()) {
+        if pass.filter.map.is_full() || pass.filter.limit <= pass.next.max(self.segments[index].base()) {
             (pass.is_mapping, pass.next) = (false, Offset::ZERO);
             return Ok(false);
         }

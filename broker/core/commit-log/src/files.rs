@@ -223,19 +223,7 @@ pub enum FileOperation {
 
 impl fmt::Display for FileOperation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            FileOperation::Open => "open",
-            FileOperation::Create => "create",
-            FileOperation::Read => "read",
-            FileOperation::Write => "write",
-            FileOperation::Sync => "sync",
-            FileOperation::Truncate => "truncate",
-            FileOperation::Measure => "measure",
-            FileOperation::List => "list",
-            FileOperation::Rename => "rename",
-            FileOperation::Remove => "remove",
-            FileOperation::Lock => "lock",
-        })
+        f.write_str(&format!("{self:?}").to_lowercase())
     }
 }
 
@@ -314,6 +302,15 @@ pub(crate) fn read_dated(
         Err(error) if error.is_not_found() => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Opens files for syncing. Skips those that were already removed, or never created.
+pub(crate) fn open_existing(
+    files: &dyn Files,
+    paths: impl Iterator<Item = impl AsRef<Path>>,
+) -> Result<Vec<Arc<dyn Descriptor>>, FileError> {
+    let opened = paths.map(|path| files.file(path.as_ref()).descriptor());
+    opened.filter(|opened| !opened.as_ref().is_err_and(FileError::is_not_found)).collect()
 }
 
 /// Atomically replaces a small file. Like Kafka, writes it under its name with the suffix `.tmp` first.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use ottla_vocabulary::Offset;
 
 use crate::failure::Failure;
-use crate::files::{Descriptor, FileError, FileOperation, Files};
+use crate::files::{Descriptor, FileError, FileOperation, Files, open_existing};
 use crate::log::Log;
 use crate::resume::ResumePoint;
 
@@ -27,17 +27,11 @@ pub(crate) const WRITE_BACK_BYTES: u64 = 64 << 20;
 pub struct FlushWork {
     files: Arc<dyn Files>,
     folder: PathBuf,
-    /// Shared with the log, which uses the reference count to detect a running flush.
-    failure: Arc<Failure>,
     descriptors: Vec<Arc<dyn Descriptor>>,
     folders: Vec<PathBuf>,
-    /// The result of writing the epoch file. On a full disk the records are still synced, but the flush fails.
-    epochs: Result<(), FileError>,
-    name_changes: u64,
-    up_to: Offset,
-    truncations: u64,
-    cuts: Option<Cuts>,
-    resume_point: Option<ResumePoint>,
+    /// The outcome if all syncs succeed. Its result is that of writing the epoch file: on a full disk the records are
+    /// still synced, but the flush fails.
+    outcome: FlushOutcome,
 }
 
 /// The truncations of a segment's file that a flush makes durable.
@@ -51,7 +45,7 @@ struct Cuts {
 #[derive(Debug)]
 #[must_use = "pass it to `Log::finish_flush`"]
 pub struct FlushOutcome {
-    /// Shared with the log that was flushed.
+    /// Shared with the log that is flushed, which uses the reference count to detect a running flush.
     failure: Arc<Failure>,
     result: Result<(), FileError>,
     name_changes: u64,
@@ -64,39 +58,36 @@ pub struct FlushOutcome {
 impl FlushWork {
     /// Returns the offset up to which this flush makes the log durable.
     pub fn up_to(&self) -> Offset {
-        self.up_to
+        self.outcome.up_to
     }
 
     pub(crate) fn with_resume_point(self, resume_point: Option<ResumePoint>) -> FlushWork {
-        FlushWork { resume_point, ..self }
+        FlushWork { outcome: FlushOutcome { resume_point, ..self.outcome }, ..self }
     }
 
     /// Syncs the files. Blocks on the disk, and on any other running flush of the log.
     pub fn run(self) -> FlushOutcome {
-        let failure = Arc::clone(&self.failure);
+        let failure = Arc::clone(&self.outcome.failure);
         let _turn = failure.turn();
         self.run_in_turn()
     }
 
     /// Like [`FlushWork::run`], for a caller that already holds [`Failure::turn`].
     pub(crate) fn run_in_turn(self) -> FlushOutcome {
-        let result = self.failure.check().and_then(|()| self.sync());
+        let result = self.outcome.failure.check().and_then(|()| self.sync());
         if let Err(error) = &result
             && error.act == FileOperation::Sync
         {
-            self.failure.set(error, &*self.files, &self.folder);
+            self.outcome.failure.set(error, &*self.files, &self.folder);
         }
-        let resume_point = self.resume_point.and_then(|point| point.seal(&*self.files, &self.folder));
-        let Self { failure, name_changes, up_to, truncations, cuts, .. } = self;
-        FlushOutcome { failure, result, name_changes, up_to, truncations, cuts, resume_point }
+        let resume_point = self.outcome.resume_point.and_then(|point| point.seal(&*self.files, &self.folder));
+        FlushOutcome { result, resume_point, ..self.outcome }
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        for descriptor in &self.descriptors {
-            descriptor.sync()?;
-        }
+        self.descriptors.iter().try_for_each(|descriptor| descriptor.sync())?;
         self.folders.iter().try_for_each(|folder| self.files.sync_folder(folder))?;
-        self.epochs.clone()
+        self.outcome.result.clone()
     }
 }
 
@@ -209,13 +200,7 @@ impl Log {
             descriptors.push(segment.log(place).descriptor()?);
             cuts = is_last.then(|| Cuts { segment: segment.base(), count: segment.cuts() });
         }
-        for (path, _) in &self.unsynced {
-            match self.files.file(path).descriptor() {
-                Ok(descriptor) => descriptors.push(descriptor),
-                Err(error) if error.is_not_found() => {} // already removed, or never created
-                Err(error) => return Err(error),
-            }
-        }
+        descriptors.extend(open_existing(&*self.files, self.unsynced.iter().map(|(path, _)| path))?);
         let mut folders = Vec::new();
         if self.is_folder_unsynced {
             folders.push(self.folder.clone());
@@ -224,18 +209,10 @@ impl Log {
             folders.extend(self.folder.parent().map(ToOwned::to_owned));
         }
         self.unflushed_bytes = if up_to == log_end { 0 } else { self.active().1.size().into() };
-        Ok(Some(FlushWork {
-            files: self.files.clone(),
-            folder: self.folder.clone(),
-            failure: Arc::clone(&self.failure),
-            descriptors,
-            folders,
-            epochs,
-            name_changes: self.name_changes,
-            up_to,
-            truncations: self.truncations,
-            cuts,
-            resume_point: None,
-        }))
+        let Log { name_changes, truncations, .. } = *self;
+        let failure = Arc::clone(&self.failure);
+        let outcome =
+            FlushOutcome { failure, result: epochs, name_changes, up_to, truncations, cuts, resume_point: None };
+        Ok(Some(FlushWork { files: self.files.clone(), folder: self.folder.clone(), descriptors, folders, outcome }))
     }
 }

@@ -92,6 +92,13 @@ pub fn staged_path(folder: &Path, base: Offset, suffix: &str, stage: &str) -> Pa
     folder.join(segment_file(base, suffix) + stage)
 }
 
+/// Parses the offset at the start of a file name.
+pub(crate) fn offset_of(name: &str) -> Option<Offset> {
+    let (digits, rest) = name.split_at_checked(20)?;
+    let is_segment = rest.starts_with('.') && digits.bytes().all(|byte| byte.is_ascii_digit());
+    if is_segment { digits.parse().map(Offset).ok() } else { None }
+}
+
 /// The kind of a file in a partition's folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PartitionFile {
@@ -127,12 +134,8 @@ impl PartitionFile {
         if name.ends_with(SWAP) {
             return PartitionFile::Swap;
         }
-        let Some((digits, suffix)) = name.split_at_checked(20) else { return PartitionFile::Other };
-        if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-            return PartitionFile::Other;
-        }
-        let Ok(base) = digits.parse().map(Offset) else { return PartitionFile::Other };
-        match suffix {
+        let Some(base) = offset_of(name) else { return PartitionFile::Other };
+        match &name[20..] {
             LOG => PartitionFile::Log(base),
             OFFSET_INDEX => PartitionFile::OffsetIndex(base),
             TIME_INDEX => PartitionFile::TimeIndex(base),

@@ -6,7 +6,7 @@ use std::path::Path;
 use ottla_vocabulary::Offset;
 
 use crate::files::{FileError, Files};
-use crate::layout::{CLEANED, LOG, PartitionFile, REMOVALS, SWAP};
+use crate::layout::{CLEANED, LOG, PartitionFile, REMOVALS, SWAP, offset_of};
 use crate::walk::{SCAN_BYTES, Walk};
 
 /// The contents of a partition's folder after the cleanup.
@@ -118,11 +118,4 @@ fn names(files: &dyn Files, folder: &Path) -> Result<Vec<String>, FileError> {
     let mut names: Vec<String> = entries.filter(|entry| !entry.is_folder).map(|entry| entry.name).collect();
     names.sort_unstable(); // listing order is arbitrary, and runs must be deterministic
     Ok(names)
-}
-
-/// Parses the offset at the start of a file name.
-fn offset_of(name: &str) -> Option<Offset> {
-    let (digits, rest) = name.split_at_checked(20)?;
-    let is_segment = rest.starts_with('.') && digits.bytes().all(|byte| byte.is_ascii_digit());
-    if is_segment { digits.parse().map(Offset).ok() } else { None }
 }

@@ -69,7 +69,7 @@ pub use producer_state::{Origin, ProducerRefusal};
 pub use read::{ReadError, ReadLimits, SegmentPosition, Span};
 pub use recover::{Checkpointed, Recovery};
 pub use relocation::{LogCopy, Replaced};
-pub use retain::{DeleteRecordsError, RetentionChoice, RetentionReason, SegmentRemoval, SegmentRemovalOutcome};
+pub use retain::{DeleteRecordsError, SegmentRemoval, SegmentRemovalOutcome};
 pub use settings::{CompactionSettings, LogSettings};
 pub use tail::Tails;
 pub use time_index::TimestampOffset;

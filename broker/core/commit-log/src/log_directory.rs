@@ -359,7 +359,7 @@ impl FoundLog {
         report: &mut dyn FnMut(usize),
     ) -> Result<(Log, Recovery), FileError> {
         let FoundLog { files, partition, topic, clean_stop, checkpoints } = self;
-        let (checkpointed, directory) = (checkpoints.of(&partition, clean_stop), checkpoints.directory());
+        let (checkpointed, directory) = (checkpoints.of(&partition, clean_stop), &checkpoints.directory);
         let folder = directory.join(partition.to_string());
         if let Some(topic) = topic.filter(|_| !clean_stop && checkpointed.recovery_point == Offset::ZERO) {
             partition_metadata::rewrite_if_lost(&*files, &folder, topic)?;

@@ -8,11 +8,11 @@
 use std::io::IoSlice;
 use std::path::Path;
 
+use ottla_records::crc::crc32c;
 use ottla_vocabulary::{NodeId, Uuid};
 
 use crate::files::{Durability, FileError, FileFault, FileOperation, Files, read_whole, replace_whole};
 use crate::layout::META_PROPERTIES;
-use crate::offload;
 
 /// Four short lines and a comment.
 const BYTES_MAX: u64 = 64 << 10;
@@ -111,7 +111,7 @@ pub(crate) fn mark_tiered(files: &dyn Files, folder: &Path) -> Result<(), FileEr
         Ok(_) | Err(MetaPropertiesError::Malformed { .. }) => return Ok(()),
     };
     // Several partitions may do this at once, so each has its own temporary file.
-    let unique = offload::crc(folder.as_os_str().as_encoded_bytes());
+    let unique = crc32c(folder.as_os_str().as_encoded_bytes());
     let temporary = directory.join(format!("{META_PROPERTIES}.{unique:08x}.tmp"));
     let file = files.create(&temporary)?;
     file.write_at(0, &[IoSlice::new(text.as_bytes())])?;

@@ -11,7 +11,7 @@
 use std::ops::Range;
 use std::path::Path;
 
-use crc_fast::{CrcAlgorithm, checksum};
+use ottla_records::crc::crc32c;
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::epoch_history::{EpochHistory, EpochStart};
@@ -76,13 +76,13 @@ impl Offloaded {
             bytes.extend(entry.start.0.to_be_bytes());
         }
         bytes.extend(&self.producers);
-        bytes.extend(crc(&bytes).to_be_bytes());
+        bytes.extend(crc32c(&bytes).to_be_bytes());
         bytes
     }
 
     /// Decodes the result of [`Offloaded::render`], unless it is corrupt.
     pub fn parse(bytes: &[u8]) -> Option<Offloaded> {
-        let (bytes, _) = bytes.split_last_chunk().filter(|(bytes, sum)| crc(bytes).to_be_bytes() == **sum)?;
+        let (bytes, _) = bytes.split_last_chunk().filter(|(bytes, sum)| crc32c(bytes).to_be_bytes() == **sum)?;
         let (end, rest) = bytes.strip_prefix(&[VERSION])?.split_first_chunk()?;
         let (count, mut rest) = rest.split_first_chunk()?;
         let mut epochs = EpochHistory::default();
@@ -114,11 +114,6 @@ impl Offloaded {
     pub(crate) fn producers_before(&self, log_end: Offset) -> Option<ProducerState> {
         producer_snapshot::parse(self.end, &self.producers).ok().filter(|_| self.end <= log_end)
     }
-}
-
-/// Returns the CRC-32C of some bytes.
-pub fn crc(bytes: &[u8]) -> u32 {
-    checksum(CrcAlgorithm::Crc32Iscsi, bytes) as u32
 }
 
 impl Log {

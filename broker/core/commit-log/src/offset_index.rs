@@ -23,7 +23,7 @@ pub struct OffsetPosition {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OffsetIndex {
     base: Offset,
-    entries: EntryFile<ENTRY_BYTES>,
+    pub(crate) entries: EntryFile<ENTRY_BYTES>,
 }
 
 impl OffsetIndex {
@@ -32,24 +32,9 @@ impl OffsetIndex {
         OffsetIndex { base, entries: EntryFile::of_length(length) }
     }
 
-    /// Returns the number of entries.
-    pub fn count(&self) -> u32 {
-        self.entries.count()
-    }
-
-    /// Returns whether any entries are only in memory.
-    pub fn has_waiting(&self) -> bool {
-        self.entries.has_waiting()
-    }
-
     /// Returns whether another entry would exceed the size limit.
     pub fn is_full(&self, bytes_max: u32) -> bool {
-        self.count() >= bytes_max / ENTRY_BYTES as u32
-    }
-
-    /// Returns whether the buffered entries should be written.
-    pub fn is_buffer_full(&self) -> bool {
-        self.entries.is_buffer_full()
+        self.entries.count() >= bytes_max / ENTRY_BYTES as u32
     }
 
     /// Adds an entry. Its offset must be within 2³¹ of the base; the log rolls a new segment otherwise.
@@ -60,14 +45,6 @@ impl OffsetIndex {
         bytes[..4].copy_from_slice(&relative.to_be_bytes());
         bytes[4..].copy_from_slice(&entry.position.to_be_bytes());
         self.entries.push(bytes);
-    }
-
-    /// Writes the buffered entries to the file.
-    ///
-    /// # Errors
-    /// On an I/O error. The entries then stay buffered.
-    pub fn write_out(&mut self, file: &dyn LogFile) -> Result<(), FileError> {
-        self.entries.write_out(file)
     }
 
     /// Returns the last entry at or before this offset.
@@ -82,7 +59,7 @@ impl OffsetIndex {
     /// Returns the positions of the entries on both sides of an offset. Its batch begins between them.
     pub(crate) fn around(&self, offset: Offset, file: impl Source) -> Result<[Option<u32>; 2], FileError> {
         let above = self.entries.partition_point(file, |entry| self.parse(entry).offset <= offset)?;
-        let after = if above < self.count() { self.get_before(above + 1, file)? } else { None };
+        let after = if above < self.entries.count() { self.get_before(above + 1, file)? } else { None };
         Ok([self.get_before(above, file)?, after].map(|entry| entry.map(|entry| entry.position)))
     }
 

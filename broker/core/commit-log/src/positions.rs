@@ -62,7 +62,7 @@ pub struct CheckpointWork {
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
     files: Arc<dyn Files>,
-    directory: PathBuf,
+    pub(crate) directory: PathBuf,
     /// The number of writes begun so far.
     begun: AtomicU64,
     written: Mutex<Written>,
@@ -113,6 +113,16 @@ impl Log {
 }
 
 impl LogDirectory {
+    /// Returns why checkpoint files could not be used. Their offsets are recovered from the logs.
+    pub fn damaged_checkpoints(&self) -> Vec<CheckpointError> {
+        self.checkpoints.written.lock().damaged.iter().map(|(_, error)| error.clone()).collect()
+    }
+
+    /// Returns the recovery points of the directory's logs.
+    pub fn recovery_points(&self) -> RecoveryPoints {
+        RecoveryPoints(Arc::clone(&self.checkpoints))
+    }
+
     /// Begins a checkpoint. Collect the positions of the logs after this call, and pass them to
     /// [`CheckpointWork::run`].
     pub fn begin_checkpoint(&self, which: Checkpoint) -> CheckpointWork {
@@ -129,24 +139,6 @@ impl LogDirectory {
         positions: impl IntoIterator<Item = (&'p TopicPartition, LogPositions)>,
     ) -> Result<(), FileError> {
         self.begin_checkpoint(Checkpoint::All).run(positions)
-    }
-
-    /// Writes the current, lowered recovery points of logs that are about to be truncated, and informs the logs; see
-    /// [`Log::lower_recovery_point`].
-    ///
-    /// # Errors
-    /// On an I/O error.
-    pub fn lower_recovery_points<'l>(
-        &mut self,
-        logs: impl IntoIterator<Item = (&'l TopicPartition, &'l mut Log)>,
-    ) -> Result<(), FileError> {
-        let logs: Vec<(&TopicPartition, &mut Log)> = logs.into_iter().collect();
-        let lowered = logs.iter().map(|(partition, log)| (*partition, log.positions()));
-        self.checkpoints.lower_recovery_points(&lowered.collect::<Vec<_>>())?;
-        for (_, log) in logs {
-            log.on_recovery_point_lowered();
-        }
-        Ok(())
     }
 }
 
@@ -230,22 +222,14 @@ impl RecoveryPoints {
         self.0.of(partition, false)
     }
 
-    pub(crate) fn lower(&self, partition: &TopicPartition, log: &mut Log) -> Result<(), FileError> {
-        self.0.lower_recovery_points(&[(partition, log.positions())])?;
+    /// Writes the lowered recovery point of a log that is about to be truncated; see [`Log::lower_recovery_point`].
+    ///
+    /// # Errors
+    /// On an I/O error.
+    pub fn lower(&self, partition: &TopicPartition, log: &mut Log) -> Result<(), FileError> {
+        self.0.lower_recovery_point(partition, log.positions())?;
         log.on_recovery_point_lowered();
         Ok(())
-    }
-}
-
-impl LogDirectory {
-    /// Returns why checkpoint files could not be used. Their offsets are recovered from the logs.
-    pub fn damaged_checkpoints(&self) -> Vec<CheckpointError> {
-        self.checkpoints.written.lock().damaged.iter().map(|(_, error)| error.clone()).collect()
-    }
-
-    /// Returns the recovery points of the directory's logs.
-    pub fn recovery_points(&self) -> RecoveryPoints {
-        RecoveryPoints(Arc::clone(&self.checkpoints))
     }
 }
 
@@ -391,22 +375,15 @@ impl Checkpoints {
         Ok(())
     }
 
-    /// Returns the log directory.
-    pub(crate) fn directory(&self) -> &Path {
-        &self.directory
-    }
-
     /// Also lowers the progress of compaction: records that are written after a truncation are dirty.
-    fn lower_recovery_points(&self, lowered: &[(&TopicPartition, LogPositions)]) -> Result<(), FileError> {
+    fn lower_recovery_point(&self, partition: &TopicPartition, log: LogPositions) -> Result<(), FileError> {
         let mut written = self.written.lock();
         written.number = self.next_number();
         let mut recovery_points = written.recovery_points.offsets.clone();
         let mut cleaned = written.cleaned.offsets.clone();
-        for (partition, log) in lowered {
-            recovery_points.insert((*partition).clone(), log.recovery_point);
-            if let Some(cleaned) = cleaned.get_mut(*partition) {
-                *cleaned = log.cleaned.min(*cleaned);
-            }
+        recovery_points.insert(partition.clone(), log.recovery_point);
+        if let Some(cleaned) = cleaned.get_mut(partition) {
+            *cleaned = log.cleaned.min(*cleaned);
         }
         self.replace(&mut written.cleaned, cleaned)?;
         if !written.unrecovered.is_empty() {

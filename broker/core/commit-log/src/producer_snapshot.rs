@@ -130,18 +130,15 @@ fn entry(bytes: &[u8; ENTRY_BYTES]) -> (ProducerId, ProducerEntry) {
         timestamp,
     };
     let transaction_start = Offset(i64_at(bytes, 38));
-    let entry = ProducerEntry::from_snapshot(
-        ProducerEpoch(i16_at(bytes, 8)),
-        i32_at(bytes, 34),
-        timestamp,
-        (transaction_start >= Offset::ZERO).then_some(transaction_start),
-        (last_offset >= Offset::ZERO).then_some(batch),
-    );
+    let entry = ProducerEntry {
+        epoch: ProducerEpoch(i16::from_be_bytes(array_at(bytes, 8))),
+        coordinator_epoch: i32_at(bytes, 34),
+        last_timestamp: timestamp,
+        arrived: None,
+        transaction_start: (transaction_start >= Offset::ZERO).then_some(transaction_start),
+        batches: if last_offset >= Offset::ZERO { vec![batch] } else { Vec::new() },
+    };
     (ProducerId(i64_at(bytes, 0)), entry)
-}
-
-fn i16_at(bytes: &[u8; ENTRY_BYTES], at: usize) -> i16 {
-    i16::from_be_bytes(array_at(bytes, at))
 }
 
 fn i32_at(bytes: &[u8; ENTRY_BYTES], at: usize) -> i32 {

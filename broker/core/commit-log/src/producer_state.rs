@@ -164,18 +164,6 @@ impl ProducerEntry {
         }
     }
 
-    /// Creates the state from a snapshot entry, which has at most one batch.
-    pub(crate) fn from_snapshot(
-        epoch: ProducerEpoch,
-        coordinator_epoch: i32,
-        last_timestamp: Timestamp,
-        transaction_start: Option<Offset>,
-        last_batch: Option<RememberedBatch>,
-    ) -> ProducerEntry {
-        let batches = last_batch.into_iter().collect();
-        ProducerEntry { epoch, coordinator_epoch, last_timestamp, arrived: None, transaction_start, batches }
-    }
-
     /// Returns the last batch in the current epoch.
     pub fn last_batch(&self) -> Option<&RememberedBatch> {
         self.batches.last()

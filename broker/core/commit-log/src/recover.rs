@@ -191,7 +191,7 @@ impl Log {
         // A crash can leave the file renamed but empty.
         let epochs_are_lost = epochs_are_lost || (self.epochs.entries().is_empty() && self.log_end > self.log_start);
         if epochs_are_lost {
-            self.find_epochs()?;
+            self.epochs = self.epochs_within(self.log_start, self.log_end)?;
         }
         let (end, start) = (self.log_end, self.log_start);
         if self.has_offloaded() && start == end {
@@ -423,9 +423,4 @@ fn find_segments(files: &dyn Files, folder: &Path, contents: &Contents, now: Now
         segments.push(Segment::found(*base, size, metadata.map_or(now.wall, |metadata| metadata.modified)));
     }
     Ok(segments)
-}
-
-/// Converts corrupt content into a read error.
-pub(crate) fn unreadable(path: &Path, error: &WalkError) -> FileError {
-    FileError::new(FileOperation::Read, path, FileFault::Io(error.to_string()))
 }

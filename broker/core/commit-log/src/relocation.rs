@@ -116,7 +116,7 @@ impl LogCopy {
     pub fn replace(self, log: &mut Log, unique: Uuid, now: Now) -> Result<Replaced, FileError> {
         let LogCopy { log: mut copy, partition, checkpoints } = self;
         let (files, settings) = (copy.files.clone(), Arc::clone(&log.settings));
-        let (growing, directory) = (copy.folder.clone(), checkpoints.directory().to_owned());
+        let (growing, directory) = (copy.folder.clone(), checkpoints.directory.clone());
         let place = directory.join(partition.to_string());
         // The batches of a compacted log do not show where each epoch started.
         copy.epochs = log.epochs.clone();

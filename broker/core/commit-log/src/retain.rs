@@ -15,15 +15,6 @@ use crate::layout::{DELETED, TRANSACTION_INDEX, segment_path};
 use crate::log::{DeletedFile, Log};
 use crate::settings::LogSettings;
 
-/// The segments that retention would remove.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct RetentionChoice {
-    /// The number of segments to remove, oldest first.
-    pub segments: usize,
-    /// The reason for removing the last of them.
-    pub reason: Option<RetentionReason>,
-}
-
 /// The effect that a retention check with other limits would have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetentionPreview {
@@ -33,17 +24,6 @@ pub struct RetentionPreview {
     pub removed_bytes: u64,
     /// The size of the log before it.
     pub log_bytes: u64,
-}
-
-/// Why a segment is removed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RetentionReason {
-    /// It ends before the log start.
-    Start,
-    /// Its latest record is older than `retention.ms`.
-    Time,
-    /// The log still has at least `retention.bytes` without it.
-    Size,
 }
 
 /// Why DeleteRecords failed.
@@ -92,11 +72,11 @@ impl SegmentRemoval {
 }
 
 impl Log {
-    /// Chooses the segments to remove. If `wall` is `None`, their age is ignored.
+    /// Returns how many of the oldest segments to remove. If `wall` is `None`, their age is ignored.
     ///
     /// # Errors
     /// If a segment's latest timestamp cannot be read.
-    pub fn decide_retention(&mut self, wall: Option<Timestamp>) -> Result<RetentionChoice, FileError> {
+    pub fn decide_retention(&mut self, wall: Option<Timestamp>) -> Result<usize, FileError> {
         self.decide_under(&self.settings.clone(), wall)
     }
 
@@ -114,8 +94,8 @@ impl Log {
             return Ok(None);
         }
         let settings = LogSettings { cleanup_deletes: true, retention_ms, retention_bytes, ..self.settings().clone() };
-        let choice = self.decide_under(&settings, Some(wall))?;
-        let (removed, kept) = self.segments.split_at(choice.segments);
+        let count = self.decide_under(&settings, Some(wall))?;
+        let (removed, kept) = self.segments.split_at(count);
         Ok(Some(RetentionPreview {
             start: kept.first().map_or(self.log_end, |first| first.base().max(self.log_start)),
             removed_bytes: removed.iter().map(|segment| u64::from(segment.size())).sum(),
@@ -123,8 +103,8 @@ impl Log {
         }))
     }
 
-    fn decide_under(&mut self, settings: &LogSettings, wall: Option<Timestamp>) -> Result<RetentionChoice, FileError> {
-        let mut choice = RetentionChoice::default();
+    fn decide_under(&mut self, settings: &LogSettings, wall: Option<Timestamp>) -> Result<usize, FileError> {
+        let mut count = 0;
         // The oldest records go first, and those are in tiered storage.
         let deletes = settings.cleanup_deletes && !self.has_offloaded();
         let (mut left, log_start) = (self.bytes(), self.log_start);
@@ -143,22 +123,16 @@ impl Log {
                 None => None,
             };
             let bytes = u64::from(segment.size());
-            if end > self.high_watermark {
+            let is_deleted = end <= self.log_start && !is_last;
+            let is_expired = age.is_some_and(|age| age > settings.retention_ms);
+            let is_excess = deletes && exceeds(left, bytes, settings.retention_bytes);
+            if end > self.high_watermark || !(is_deleted || is_expired || is_excess) {
                 break;
             }
-            let reason = if end <= self.log_start && !is_last {
-                RetentionReason::Start
-            } else if age.is_some_and(|age| age > settings.retention_ms) {
-                RetentionReason::Time
-            } else if deletes && exceeds(left, bytes, settings.retention_bytes) {
-                RetentionReason::Size
-            } else {
-                break;
-            };
             left -= bytes;
-            choice = RetentionChoice { segments: index + 1, reason: Some(reason) };
+            count = index + 1;
         }
-        Ok(choice)
+        Ok(count)
     }
 
     /// Removes expired segments and those beyond the size limit, and returns how many. If `expires` is false, age is
@@ -167,15 +141,15 @@ impl Log {
     /// # Errors
     /// On an I/O error. Segments that were already removed stay removed.
     pub fn retain(&mut self, expires: bool, now: Now) -> Result<usize, FileError> {
-        let choice = self.decide_retention(expires.then_some(now.wall))?;
-        if choice.segments == 0 {
+        let chosen = self.decide_retention(expires.then_some(now.wall))?;
+        if chosen == 0 {
             return Ok(0);
         }
         self.check_writable()?;
         // A full disk has no room for a new segment or epoch file, and must be freed all the same.
-        let rolled = if choice.segments == self.segments.len() { self.roll_to_remove(now) } else { Ok(()) };
+        let rolled = if chosen == self.segments.len() { self.roll_to_remove(now) } else { Ok(()) };
         self.check_writable()?;
-        let count = choice.segments.min(self.segments.len() - 1);
+        let count = chosen.min(self.segments.len() - 1);
         let started = self.start_locally_at(self.segments[count].base());
         self.check_writable()?;
         self.retire_segments(count, now).map_err(|error| self.noted(error))?;

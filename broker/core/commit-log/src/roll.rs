@@ -101,9 +101,7 @@ impl Log {
             // If a power failure restores a removed segment, its offset and time indexes are rebuilt. Its transaction
             // index is not, and consumers would see aborted records as committed.
             let suffixes = if old == After::Kept { &INDEXES[..] } else { &[TRANSACTION_INDEX] };
-            for descriptor in active.index_descriptors(place, suffixes)? {
-                descriptor.sync()?;
-            }
+            active.sync_indexes(place, suffixes)?;
         }
         self.take_snapshot(base)?;
         let segment = Segment::create(self.place(), base, now.wall)?;

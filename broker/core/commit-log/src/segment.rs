@@ -41,7 +41,7 @@ pub(crate) struct Place<'p> {
 }
 
 /// One segment.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Segment {
     base: Offset,
     size: u32,
@@ -102,33 +102,12 @@ impl Segment {
         for suffix in INDEXES {
             place.files.remove(&segment_path(place.folder, base, suffix))?;
         }
-        let mut segment = Segment::found(base, 0, now);
-        segment.log = Some(log);
-        Ok(segment)
+        Ok(Segment { log: Some(log), ..Segment::found(base, 0, now) })
     }
 
     /// Creates the state for a segment that exists on disk.
     pub(crate) fn found(base: Offset, size: u32, touched: Timestamp) -> Segment {
-        let (first_timestamp, largest, log, indexes) = (None, None, None, None);
-        Segment {
-            base,
-            size,
-            touched,
-            written: touched,
-            first_timestamp,
-            largest,
-            log,
-            indexes,
-            tail: TailLink::default(),
-            bytes_since_entry: 0,
-            aborted: None,
-            used: true,
-            was_checked: false,
-            has_rebuild_failed: false,
-            cuts: 0,
-            synced_cuts: 0,
-            resume_position: 0,
-        }
+        Segment { base, size, touched, written: touched, used: true, ..Segment::default() }
     }
 
     pub(crate) fn base(&self) -> Offset {

@@ -24,7 +24,7 @@ pub struct TimestampOffset {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimeIndex {
     base: Offset,
-    entries: EntryFile<ENTRY_BYTES>,
+    pub(crate) entries: EntryFile<ENTRY_BYTES>,
     /// Cached so that appends do not read the file.
     last: Option<TimestampOffset>,
 }
@@ -40,24 +40,9 @@ impl TimeIndex {
         Ok(index)
     }
 
-    /// Returns the number of entries.
-    pub fn count(&self) -> u32 {
-        self.entries.count()
-    }
-
-    /// Returns whether any entries are only in memory.
-    pub fn has_waiting(&self) -> bool {
-        self.entries.has_waiting()
-    }
-
     /// Returns whether the index is full, apart from the slot reserved for sealing the segment.
     pub fn is_full(&self, bytes_max: u32) -> bool {
-        self.count() + 1 >= bytes_max / ENTRY_BYTES as u32
-    }
-
-    /// Returns whether the buffered entries should be written.
-    pub fn is_buffer_full(&self) -> bool {
-        self.entries.is_buffer_full()
+        self.entries.count() + 1 >= bytes_max / ENTRY_BYTES as u32
     }
 
     /// Adds an entry if its timestamp is later than that of the last entry.
@@ -78,14 +63,6 @@ impl TimeIndex {
         self.last = Some(entry);
     }
 
-    /// Writes the buffered entries to the file.
-    ///
-    /// # Errors
-    /// On an I/O error. The entries then stay buffered.
-    pub fn write_out(&mut self, file: &dyn LogFile) -> Result<(), FileError> {
-        self.entries.write_out(file)
-    }
-
     /// Returns the last entry.
     pub fn last(&self) -> Option<TimestampOffset> {
         self.last
@@ -96,7 +73,7 @@ impl TimeIndex {
     /// # Errors
     /// On an I/O error.
     pub fn first(&self, file: &dyn LogFile) -> Result<Option<TimestampOffset>, FileError> {
-        if self.count() == 0 {
+        if self.entries.count() == 0 {
             return Ok(None);
         }
         Ok(Some(self.parse(&self.entries.get(0, file)?)))

@@ -78,6 +78,11 @@ impl Scan {
 }
 
 impl Log {
+    /// Returns the leader epoch of a record, which ListOffsets reports with its offset.
+    pub fn epoch_of(&self, offset: Offset) -> Option<ottla_vocabulary::LeaderEpoch> {
+        self.epochs.epoch_of(offset).or_else(|| self.offloaded.as_ref()?.epochs.epoch_of(offset))
+    }
+
     /// Finds the first record with this or a later timestamp.
     ///
     /// # Errors
@@ -238,11 +243,4 @@ pub fn first_in(
     let wanted = |offset, timestamp| wanted(&TimestampOffset { timestamp, offset });
     let found = view.find_record(decompressor, record_bytes_max, UNPACKED_BYTES_MAX, wanted)?;
     Ok(found.map(|(offset, timestamp)| TimestampOffset { timestamp, offset }))
-}
-
-impl Log {
-    /// Returns the leader epoch of a record, which ListOffsets reports with its offset.
-    pub fn epoch_of(&self, offset: Offset) -> Option<ottla_vocabulary::LeaderEpoch> {
-        self.epochs.epoch_of(offset).or_else(|| self.offloaded.as_ref()?.epochs.epoch_of(offset))
-    }
 }

@@ -50,15 +50,8 @@ pub fn whole(length: u64) -> u64 {
     length - length % ENTRY_BYTES as u64
 }
 
-/// Visits the entries in order until `visit` returns [`Walk::Stop`], and returns whether it did.
-///
-/// # Errors
-/// On an I/O error.
-pub fn walk(file: &dyn LogFile, visit: impl FnMut(u64, AbortedTransaction) -> Walk) -> Result<Walk, FileError> {
-    walk_from(file, 0, visit)
-}
-
-fn walk_from(
+/// Visits the entries from a position on until `visit` returns [`Walk::Stop`], and returns whether it did.
+fn walk(
     file: &dyn LogFile,
     mut position: u64,
     mut visit: impl FnMut(u64, AbortedTransaction) -> Walk,
@@ -126,7 +119,7 @@ impl Extent {
             let middle = low + (high - low) / 2;
             if marker_of(file, middle)? < offsets.start { low = middle } else { high = middle }
         }
-        walk_from(file, low * ENTRY_BYTES as u64, |_, aborted| {
+        walk(file, low * ENTRY_BYTES as u64, |_, aborted| {
             if offsets.start <= aborted.last_offset && aborted.first_offset < offsets.end {
                 found.push(aborted);
             }
@@ -148,7 +141,7 @@ fn marker_of(file: &dyn LogFile, entry: u64) -> Result<Offset, FileError> {
 /// On an I/O error.
 pub fn truncate_to(file: &dyn LogFile, offset: Offset) -> Result<(), FileError> {
     let mut cut = None;
-    walk(file, |position, aborted| {
+    walk(file, 0, |position, aborted| {
         if aborted.last_offset < offset {
             return Walk::On;
         }
@@ -158,14 +151,9 @@ pub fn truncate_to(file: &dyn LogFile, offset: Offset) -> Result<(), FileError> 
     cut.map_or(Ok(()), |position| file.truncate(position))
 }
 
-fn render(aborted: &AbortedTransaction) -> [u8; ENTRY_BYTES] {
-    let mut bytes = [0; ENTRY_BYTES];
-    bytes[..2].copy_from_slice(&VERSION.to_be_bytes());
-    bytes[2..10].copy_from_slice(&aborted.producer.0.to_be_bytes());
-    bytes[10..18].copy_from_slice(&aborted.first_offset.0.to_be_bytes());
-    bytes[18..26].copy_from_slice(&aborted.last_offset.0.to_be_bytes());
-    bytes[26..].copy_from_slice(&aborted.last_stable_offset.0.to_be_bytes());
-    bytes
+fn render(aborted: &AbortedTransaction) -> Vec<u8> {
+    let numbers = [aborted.producer.0, aborted.first_offset.0, aborted.last_offset.0, aborted.last_stable_offset.0];
+    [&VERSION.to_be_bytes(), numbers.map(i64::to_be_bytes).as_flattened()].concat()
 }
 
 fn parse(entry: &[u8; ENTRY_BYTES]) -> Option<AbortedTransaction> {

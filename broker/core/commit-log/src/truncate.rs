@@ -4,7 +4,7 @@
 //! Later files are removed first, so that a crash leaves a log that is complete up to some offset. The recovery point
 //! drops with the log end. If the checkpoint on disk still had the higher value, the next start would trust newly
 //! written records without checking them. The checkpoint must therefore be lowered first
-//! ([`crate::LogDirectory::lower_recovery_points`]); until then, the log refuses to truncate.
+//! ([`crate::RecoveryPoints::lower`]); until then, the log refuses to truncate.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,7 +15,6 @@ use crate::files::{FileError, FileFault, FileOperation};
 use crate::layout::RECOVERY_POINTS;
 use crate::log::Log;
 use crate::producer_state::ProducerState;
-use crate::recover;
 use crate::segment::Segment;
 use crate::walk::{FoundBatch, WalkError};
 
@@ -141,7 +140,9 @@ impl Log {
         self.find_cut(offset).map_err(|error| match error {
             WalkError::File(error) => error,
             // Without readable headers there is no batch boundary to truncate at. Only recovery can repair this.
-            WalkError::Batch { .. } | WalkError::Misdirected { .. } => recover::unreadable(&self.folder, &error),
+            WalkError::Batch { .. } | WalkError::Misdirected { .. } => {
+                FileError::new(FileOperation::Read, &self.folder, FileFault::Io(error.to_string()))
+            }
         })
     }
 
@@ -227,9 +228,8 @@ impl Log {
         self.lineage = Arc::default();
         while self.segments.len() > keep + 1 {
             let last = self.segments.len() - 1;
-            let [log, offset_index, time_index, transactions] = self.segments[last].paths(&self.folder);
             // Remove the `.log` first: the next start removes orphaned indexes.
-            for path in [log, offset_index, time_index, transactions] {
+            for path in self.segments[last].paths(&self.folder) {
                 self.files.remove(&path).inspect_err(|_| self.sealed_bytes = self.count_sealed())?;
             }
             self.segments.pop();

@@ -12,6 +12,7 @@ mod validate;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use ottla_commit_log::NewBatch;
 use ottla_peers::Peers;
 use ottla_records::Decompressor;
 use ottla_vocabulary::Now;
@@ -126,10 +127,10 @@ impl Attempt<'_> {
         } else if met.disk {
             self.append()
         } else {
-            partition.now(&replicas.disks, |_| self.append()).unwrap_or(Err(Obstacle::Wait(Need::Disk)))
+            partition.now(&replicas.env.disks, |_| self.append()).unwrap_or(Err(Obstacle::Wait(Need::Disk)))
         };
         match appended {
-            Err(Obstacle::Refuse(refusal)) => Err(Obstacle::Refuse(self.refuse(refusal))),
+            Err(Obstacle::Refuse(refusal)) => Err(Obstacle::Refuse(self.report(refusal))),
             appended => appended,
         }
     }
@@ -143,7 +144,8 @@ impl Attempt<'_> {
             origin: validated.origin,
             is_unchanged: validated.batch.is_unchanged(),
         };
-        let appended = partition.append(&replicas.disks, validated.new_batch(), source, now)?;
+        let new = NewBatch { header: validated.batch.header, records: &validated.batch.records };
+        let appended = partition.append(&replicas.env.disks, new, source, now)?;
         partition.directory().health.backlog.on_progress();
         partition.counts.produced(batch.len() as u64, validated.batch.header.records_count as u64);
         self.count_codecs(&validated);
@@ -151,7 +153,7 @@ impl Attempt<'_> {
     }
 
     /// Counts and logs a refusal of the batch, and returns it.
-    fn refuse(&self, refusal: NotWritten) -> NotWritten {
+    fn report(&self, refusal: NotWritten) -> NotWritten {
         let Attempt { replicas, partition, batch, now, .. } = *self;
         partition.counts.produce_failed(batch.len() as u64, refusal.code);
         // The administrator who must find a faulty client reads the broker's log, not the client's. Refusals without a
@@ -186,7 +188,7 @@ impl Queued {
             met.decompressor |= need == Need::Decompressor;
             if need == Need::Schemas {
                 let read = replicas.read_schemas().await;
-                read.map_err(|why| self.attempt(met).refuse(Reason::SchemasUnreadable.with(why)))?;
+                read.map_err(|why| self.attempt(met).report(Reason::SchemasUnreadable.with(why)))?;
                 met.schemas = true;
             }
             let work = if met.decompressor { Work::Decompress } else { Work::Serve };
@@ -194,11 +196,11 @@ impl Queued {
             let admit = move || this.attempt(met).admit();
             let admitted = if options.acks == Acks::None {
                 // The producer may disconnect before the batch is written.
-                replicas.disks.later(partition.disk(), work, admit).await
+                replicas.env.disks.later(partition.disk(), work, admit).await
             } else {
                 let _turn = if met.decompressor { Some(options.expansion.take_turn().await) } else { None };
                 // The batch must not be written after its producer has received a timeout.
-                replicas.disks.run_cancellable(partition.disk(), work, admit).await
+                replicas.env.disks.run_cancellable(partition.disk(), work, admit).await
             };
             match admitted {
                 Ok(appended) => return Ok(appended),
@@ -210,6 +212,6 @@ impl Queued {
 
     fn attempt(&self, met: Met) -> Attempt<'_> {
         let Queued { replicas, partition, batch, options } = self;
-        Attempt { replicas, partition, batch, options, met, now: replicas.disks.runtime().now() }
+        Attempt { replicas, partition, batch, options, met, now: replicas.env.now() }
     }
 }

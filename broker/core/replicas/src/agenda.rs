@@ -29,8 +29,7 @@ pub(crate) enum Chore {
     Unlink,
 }
 
-const CHORES: [Chore; 6] =
-    [Chore::InSync, Chore::Sync, Chore::HighWatermark, Chore::Load, Chore::Repair, Chore::Unlink];
+const CHORES: usize = Chore::Unlink as usize + 1;
 
 /// Visiting this many partitions takes about 0.1 ms.
 const QUICK_VISIT_MAX: usize = 256;
@@ -38,21 +37,17 @@ const QUICK_VISIT_MAX: usize = 256;
 type Entry = (TopicId, Weak<Partition>);
 
 /// The lists of one log directory.
-#[derive(Debug)]
-pub(crate) struct Agenda([Mutex<Vec<Entry>>; CHORES.len()]);
+#[derive(Debug, Default)]
+pub(crate) struct Agenda([Mutex<Vec<Entry>>; CHORES]);
 
 /// A partition's entries in the agenda.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Entries {
     partition: OnceLock<Entry>,
-    is_listed: [AtomicBool; CHORES.len()],
+    is_listed: [AtomicBool; CHORES],
 }
 
 impl Agenda {
-    pub(crate) fn new() -> Agenda {
-        Agenda(Default::default())
-    }
-
     /// Takes the partitions of a chore. One that changes from now on is listed again.
     pub(crate) fn take(&self, chore: Chore) -> Vec<(TopicId, Arc<Partition>)> {
         let listed = std::mem::take(&mut *self.0[chore as usize].lock());
@@ -62,10 +57,6 @@ impl Agenda {
 }
 
 impl Entries {
-    pub(crate) fn new() -> Entries {
-        Entries { partition: OnceLock::new(), is_listed: Default::default() }
-    }
-
     /// Forgets the entries after the partition has moved, because its former directory may never take them.
     pub(crate) fn forget(&self) {
         self.is_listed.iter().for_each(|is_listed| is_listed.store(false, Ordering::SeqCst));

@@ -49,14 +49,12 @@ impl Assignments {
     pub(crate) fn check(&self, image: &Image, topic: TopicId, replica: &Partition, described: &Described) {
         let own = self.env.node_id();
         let known = described.directory_of(own);
-        let actual = match replica.directory().id {
-            Some(id) => id,
+        let actual = match (replica.directory().id, known) {
+            (Some(id), _) => id,
             // The directory could not be opened. A replica that was never assigned a directory would still count as
             // online.
-            None => match known {
-                Some(directory::UNASSIGNED | directory::MIGRATING) => directory::LOST,
-                _ => return,
-            },
+            (None, Some(directory::UNASSIGNED | directory::MIGRATING)) => directory::LOST,
+            (None, _) => return,
         };
         if known != Some(actual) && image.features.metadata_version().has_directories() {
             self.change(|places| {

@@ -41,7 +41,7 @@ pub(crate) struct Cleaner {
 /// Finding the logs that are due.
 impl Cleaner {
     pub(crate) fn new(env: &Arc<Env>, table: &Arc<Table>, relocations: Arc<Relocations>) -> Arc<Cleaner> {
-        let schedule = Lock::new(ranks::TABLE, Schedule::new());
+        let schedule = Lock::new(ranks::TABLE, Schedule::default());
         Arc::new(Cleaner { env: Arc::clone(env), table: Arc::clone(table), relocations, schedule })
     }
 
@@ -74,7 +74,7 @@ impl Cleaner {
     fn dispatch(self: &Arc<Self>) {
         let (passes_max, now) = (self.env.view.config().log.cleaner_threads as usize, self.env.now().instant);
         while let Some(partition) = self.schedule.with(|schedule| schedule.claim_next(passes_max, now)) {
-            self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).compact(partition)));
+            self.env.spawn(Arc::clone(self).compact(partition));
         }
     }
 

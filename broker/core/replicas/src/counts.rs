@@ -136,43 +136,31 @@ impl BrokerCounts {
 }
 
 /// The counters of one topic, or of several, since startup.
-#[derive(Debug, Default)]
-pub struct TrafficCounts {
-    bytes_in: AtomicU64,
-    bytes_out: AtomicU64,
-    records_in: AtomicU64,
-    bytes_rejected: AtomicU64,
-    produces: AtomicU64,
-    failed_produces: AtomicU64,
-    fetches: AtomicU64,
-    failed_fetches: AtomicU64,
-    remote: [AtomicU64; REMOTE_COUNTS],
-    rare: [AtomicU64; TOPIC_COUNTS],
-}
+pub type TrafficCounts = Traffic<AtomicU64>;
 
-/// A snapshot of the counters.
+/// The traffic since startup: a snapshot, or else the [counters](TrafficCounts).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Traffic {
+pub struct Traffic<T = u64> {
     /// Bytes of batches that were appended.
-    pub bytes_in: u64,
+    pub bytes_in: T,
     /// Bytes of batches that were sent to consumers.
-    pub bytes_out: u64,
+    pub bytes_out: T,
     /// Records that were appended.
-    pub records_in: u64,
+    pub records_in: T,
     /// Bytes of batches that were too large.
-    pub bytes_rejected: u64,
+    pub bytes_rejected: T,
     /// Produce requests, counted per partition.
-    pub produces: u64,
+    pub produces: T,
     /// Failed produce requests, counted per partition.
-    pub failed_produces: u64,
+    pub failed_produces: T,
     /// Fetch requests, counted per partition.
-    pub fetches: u64,
+    pub fetches: T,
     /// Failed fetch requests, counted per partition.
-    pub failed_fetches: u64,
+    pub failed_fetches: T,
     /// The value of each [`RemoteCount`].
-    pub remote: [u64; REMOTE_COUNTS],
+    pub remote: [T; REMOTE_COUNTS],
     /// The value of each [`TopicCount`].
-    pub rare: [u64; TOPIC_COUNTS],
+    pub rare: [T; TOPIC_COUNTS],
 }
 
 impl TrafficCounts {
@@ -217,18 +205,18 @@ impl TrafficCounts {
         self.remote[count as usize].fetch_add(more, Ordering::Relaxed);
     }
 
-    /// Adds the counters of a deleted topic, so that the sum over all topics never decreases.
-    pub(crate) fn absorb(&self, gone: Traffic) {
+    /// Adds the values of other counters.
+    pub(crate) fn absorb(&self, other: Traffic) {
         let add = |count: &AtomicU64, more| count.fetch_add(more, Ordering::Relaxed);
-        add(&self.bytes_in, gone.bytes_in);
-        add(&self.bytes_out, gone.bytes_out);
-        add(&self.records_in, gone.records_in);
-        add(&self.bytes_rejected, gone.bytes_rejected);
-        add(&self.produces, gone.produces);
-        add(&self.failed_produces, gone.failed_produces);
-        add(&self.fetches, gone.fetches);
-        add(&self.failed_fetches, gone.failed_fetches);
-        for (count, more) in self.remote.iter().zip(gone.remote).chain(self.rare.iter().zip(gone.rare)) {
+        add(&self.bytes_in, other.bytes_in);
+        add(&self.bytes_out, other.bytes_out);
+        add(&self.records_in, other.records_in);
+        add(&self.bytes_rejected, other.bytes_rejected);
+        add(&self.produces, other.produces);
+        add(&self.failed_produces, other.failed_produces);
+        add(&self.fetches, other.fetches);
+        add(&self.failed_fetches, other.failed_fetches);
+        for (count, more) in self.remote.iter().zip(other.remote).chain(self.rare.iter().zip(other.rare)) {
             add(count, more);
         }
     }
@@ -261,21 +249,6 @@ impl Replicas {
                 Err(_) => self.other_counts.add(count, 1),
             }
         }
-    }
-}
-
-impl core::ops::AddAssign for Traffic {
-    fn add_assign(&mut self, other: Traffic) {
-        self.bytes_in += other.bytes_in;
-        self.bytes_out += other.bytes_out;
-        self.records_in += other.records_in;
-        self.bytes_rejected += other.bytes_rejected;
-        self.produces += other.produces;
-        self.failed_produces += other.failed_produces;
-        self.fetches += other.fetches;
-        self.failed_fetches += other.failed_fetches;
-        self.remote.iter_mut().zip(other.remote).for_each(|(count, more)| *count += more);
-        self.rare.iter_mut().zip(other.rare).for_each(|(count, more)| *count += more);
     }
 }
 

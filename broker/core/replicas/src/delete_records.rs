@@ -30,15 +30,15 @@ impl Replicas {
             Ok(partition) => partition,
             Err(code) => return MaybeReady::Now(Err(code)),
         };
-        let deleted = partition.soon(&self.disks, move |partition| partition.delete_records(up_to));
+        let deleted = partition.soon(&self.env.disks, move |partition| partition.delete_records(up_to));
         if let MaybeReady::Now(Err(code)) = deleted {
             return MaybeReady::Now(Err(code));
         }
-        let (this, own_deadline) = (Arc::clone(self), self.disks.sleep(timeout.max(OWN_WORK_MIN)));
-        let deadline = self.disks.sleep(timeout);
+        let (this, own_deadline) = (Arc::clone(self), self.env.disks.sleep(timeout.max(OWN_WORK_MIN)));
+        let deadline = self.env.disks.sleep(timeout);
         MaybeReady::Later(Box::pin(async move {
             let start = deleted.get().await?;
-            let (disks, of) = (this.disks.clone(), Arc::clone(&partition));
+            let (disks, of) = (this.env.disks.clone(), Arc::clone(&partition));
             let stored =
                 disks.run_cancellable(partition.disk(), Work::Upkeep, move || this.checkpoint_start(&of, start));
             before(own_deadline, stored).await.ok_or(ErrorCode::RequestTimedOut)??;
@@ -52,7 +52,7 @@ impl Replicas {
         if reported < start && !partition.is_storing_start.swap(true, Ordering::AcqRel) {
             let this = Arc::clone(self);
             let partition = Arc::clone(partition);
-            self.disks.queue(partition.disk(), Work::Upkeep, move || {
+            self.env.disks.queue(partition.disk(), Work::Upkeep, move || {
                 if let Ok(stored) = this.checkpoint_start(&partition, start) {
                     // The log may have restarted at an earlier offset meanwhile.
                     partition.with_log(|log| {

@@ -103,7 +103,7 @@ impl Directory {
             id: files.as_ref().map(directory_id),
             disk: disk_of(place),
             health,
-            agenda: Agenda::new(),
+            agenda: Agenda::default(),
             producers,
             tails,
             recovery: OnceLock::new(),

@@ -10,15 +10,14 @@ mod upload;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use ottla_config::diskless::DisklessConfig;
 use ottla_parcels::{Allowance, Breaker, Direction, FOLDER, PARCEL_LIFE, ParcelId, Stock, is_abandoned};
-use ottla_peers::ClusterView;
 use ottla_store::{ObjectStore, StoreError, Stored};
-use ottla_vocabulary::{Duration, Instant, NodeId, Now, Offset, Timestamp};
-use ottla_waiting::{Charge, Disks, Entropy, MaybeReady, Usage, Watched, before, ranks};
+use ottla_vocabulary::{Duration, Instant, NodeId, Offset, Timestamp};
+use ottla_waiting::{Charge, MaybeReady, Usage, Watched, before, ranks};
 use parking_lot::Mutex;
 
 use crate::env::Env;
@@ -55,13 +54,11 @@ pub struct Courier {
     store: Arc<dyn ObjectStore>,
     /// The cluster's folder.
     root: String,
-    disks: Disks,
-    view: Arc<ClusterView>,
-    entropy: Arc<Entropy>,
+    env: Arc<Env>,
     /// The partitions of the next packing. `None` while no task packs.
     listed: Mutex<Option<Vec<Arc<Partition>>>>,
     /// The bytes of the parcels that are being uploaded.
-    uploading_bytes: AtomicU64,
+    uploading: Arc<Usage>,
     budget: Budget,
     /// The bytes that routed fetches are reading from leaders.
     referred: Arc<Usage>,
@@ -75,17 +72,15 @@ pub struct Courier {
 }
 
 impl Courier {
-    pub(crate) fn new(env: &Env, store: Arc<dyn ObjectStore>, root: String) -> Courier {
+    pub(crate) fn new(env: &Arc<Env>, store: Arc<dyn ObjectStore>, root: String) -> Courier {
         Courier {
             store,
             root,
-            disks: env.disks.clone(),
-            view: Arc::clone(&env.view),
-            entropy: Arc::clone(&env.entropy),
+            env: Arc::clone(env),
             budget: Budget::new(&env.view),
             referred: Arc::default(),
             listed: Mutex::default(),
-            uploading_bytes: AtomicU64::new(0),
+            uploading: Arc::default(),
             stock: Watched::new(ranks::TABLE, Stock::default(), Offset::ZERO),
             unanswered: Mutex::default(),
             breaker: Mutex::default(),
@@ -102,7 +97,7 @@ impl Courier {
 
     /// Returns whether records should travel through the store now.
     pub fn admits(&self) -> bool {
-        let now = self.now().instant;
+        let now = self.env.now().instant;
         !self.is_retired.load(Ordering::Relaxed) && self.breaker.lock().admit(now)
     }
 
@@ -123,15 +118,17 @@ impl Courier {
     /// Returns whether this many bytes may skip their window, and counts them if so.
     pub fn take_allowance(&self, bytes: u32) -> bool {
         let DisklessConfig { window, parcel_bytes_min, .. } = self.config();
-        let now = self.now().instant;
+        let now = self.env.now().instant;
         self.allowance.lock().take(bytes, parcel_bytes_min, window, now)
     }
 
     /// Ends the window of one partition now, if the allowance covers its waiting records.
     pub fn expedite(self: &Arc<Self>, partition: &Arc<Partition>) {
         let this = Arc::clone(self);
-        if let MaybeReady::Later(offer) = partition.soon(&self.disks, move |partition| partition.offer_waiting(&this)) {
-            self.disks.runtime().spawn(offer);
+        if let MaybeReady::Later(offer) =
+            partition.soon(&self.env.disks, move |partition| partition.offer_waiting(&this))
+        {
+            self.env.disks.runtime().spawn(offer);
         }
     }
 
@@ -142,13 +139,13 @@ impl Courier {
 
     /// Returns the leaders of diskless partitions that have stopped answering this broker.
     pub fn silent_leaders(&self) -> Vec<NodeId> {
-        let (now, limit) = (self.now().instant, self.view.config().replication.fetch_wait_max + SILENCE_MAX);
+        let (now, limit) = (self.env.now().instant, self.env.view.config().replication.fetch_wait_max + SILENCE_MAX);
         self.unanswered.lock().iter().filter(|(_, since)| limit < now.since(**since)).map(|(node, _)| *node).collect()
     }
 
     /// Notes whether a leader owes an answer.
     pub(crate) fn set_unanswered(&self, leader: NodeId, is_unanswered: bool) {
-        let now = self.now().instant;
+        let now = self.env.now().instant;
         if is_unanswered {
             self.unanswered.lock().entry(leader).or_insert(now);
         } else {
@@ -157,35 +154,31 @@ impl Courier {
     }
 
     fn config(&self) -> DisklessConfig {
-        self.view.config().ottla.diskless
-    }
-
-    fn now(&self) -> Now {
-        self.disks.runtime().now()
+        self.env.view.config().ottla.diskless
     }
 
     fn new_id(&self) -> ParcelId {
-        ParcelId::new(self.now().wall, self.entropy.uuid())
+        ParcelId::new(self.env.now().wall, self.env.entropy.uuid())
     }
 
     /// Gives up on a request long before the store's own timeout, because producers wait for it.
     async fn in_time<T>(&self, key: &str, request: Stored<T>) -> Result<T, StoreError> {
         let timeout = self.config().timeout;
         let late = || Err(StoreError(format!("{key}: no response within {timeout:?}")));
-        before(self.disks.sleep(timeout), request).await.unwrap_or_else(late)
+        before(self.env.disks.sleep(timeout), request).await.unwrap_or_else(late)
     }
 
     /// Writes a parcel, and deletes it after its use. Even a write that has failed may take effect.
     async fn put(&self, parcel: ParcelId, bytes: Vec<u8>) -> Result<(), StoreError> {
         let (key, store) = (parcel.key(&self.root), Arc::clone(&self.store));
         let written = self.in_time(&key, store.put(&key, bytes)).await;
-        let life = self.disks.sleep(PARCEL_LIFE);
-        self.disks.runtime().spawn(Box::pin(async move {
+        let life = self.env.disks.sleep(PARCEL_LIFE);
+        self.env.spawn(async move {
             life.await;
             if let Err(error) = store.delete(&key).await {
                 tracing::debug!("leaving a parcel to the sweep: {error}");
             }
-        }));
+        });
         written
     }
 
@@ -202,13 +195,13 @@ impl Courier {
             *(if result.is_ok() { requests } else { failures }) += 1;
             *bytes += result.unwrap_or(0);
         }
-        let now = self.now().instant;
+        let now = self.env.now().instant;
         let begins_bypass = self.breaker.lock().on_result(direction, result.is_ok(), now);
         match result {
             Ok(_) => {}
             Err(error) if begins_bypass => {
                 tracing::warn!("the store keeps failing, so the records of diskless topics cross zones: {error}");
-                self.disks.runtime().spawn(Box::pin(Arc::clone(self).probe_until_usable()));
+                self.env.spawn(Arc::clone(self).probe_until_usable());
             }
             Err(error) => tracing::debug!("the records of a parcel cross zones: {error}"),
         }
@@ -216,8 +209,8 @@ impl Courier {
 
     async fn probe_until_usable(self: Arc<Self>) {
         loop {
-            self.disks.sleep(PROBE_INTERVAL).await;
-            let (works, now) = (self.probe().await, self.now().instant);
+            self.env.disks.sleep(PROBE_INTERVAL).await;
+            let (works, now) = (self.probe().await, self.env.now().instant);
             if self.breaker.lock().on_probe(works, now) {
                 if works {
                     tracing::info!("the store carries the records of diskless topics again");
@@ -233,10 +226,6 @@ impl Courier {
         let (key, bytes) = (parcel.key(&self.root), parcel.id.0.to_vec());
         self.put(parcel, bytes.clone()).await.is_ok()
             && self.in_time(&key, self.store.get_range(&key, 0..bytes.len() as u64)).await == Ok(Some(bytes))
-    }
-
-    fn uploading_bytes(&self) -> u64 {
-        self.uploading_bytes.load(Ordering::Relaxed)
     }
 }
 

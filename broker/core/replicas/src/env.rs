@@ -38,6 +38,10 @@ impl Env {
         self.view.identity.node_id
     }
 
+    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.disks.runtime().spawn(Box::pin(task));
+    }
+
     /// Returns the size and the free space of a directory's volume, if they can be measured. May block on the disk.
     pub(crate) fn volume(&self, directory: &Path) -> Option<(u64, u64)> {
         self.volumes.as_ref()?(directory)

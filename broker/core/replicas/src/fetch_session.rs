@@ -26,7 +26,7 @@ use crate::replicas::Replicas;
 const SPANS_MAX: usize = 256;
 
 /// The partitions that one client reads.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Session {
     /// Boxed, because keys only grow, which leaves the nodes half empty.
     positions: BTreeMap<u32, Box<Position>>,
@@ -42,7 +42,7 @@ pub(crate) struct Session {
     /// Keys of partitions whose changes are included in the next response but do not trigger one.
     quiet: Arc<Inbox>,
     /// The metadata offset at which the partitions were looked up. Topics and permissions may change when it does.
-    looked_up_at: Offset,
+    looked_up_at: Option<Offset>,
     /// The follower for which they were looked up.
     follower: Option<Follower>,
     /// The scope of the last read.
@@ -134,20 +134,7 @@ pub struct Progress {
 
 impl Session {
     pub(crate) fn new(asked: Vec<PartitionRequest>) -> Session {
-        let mut session = Session {
-            positions: BTreeMap::new(),
-            keys: BTreeMap::new(),
-            next_key: 0,
-            weight: 0,
-            to_read: VecDeque::new(),
-            was_read: BTreeSet::new(),
-            inbox: Arc::default(),
-            quiet: Arc::default(),
-            looked_up_at: Offset::NONE,
-            follower: None,
-            scope: None,
-            order: Vec::new(),
-        };
+        let mut session = Session::default();
         asked.into_iter().for_each(|asked| _ = session.put(asked));
         session
     }
@@ -218,7 +205,7 @@ impl Session {
 
     /// Makes the next read look all partitions up again, and returns their topics.
     pub(crate) fn forget_rights(&mut self) -> Vec<TopicKey> {
-        self.looked_up_at = Offset::NONE;
+        self.looked_up_at = None;
         let mut topics: Vec<&TopicKey> = self.keys.keys().map(|place| &place.topic).collect();
         topics.dedup();
         topics.into_iter().cloned().collect()
@@ -226,7 +213,7 @@ impl Session {
 
     /// Looks all partitions up again if the metadata has changed since.
     pub(crate) fn look_up(&mut self, metadata_end: Offset, find: impl Fn(&Place) -> Result<Arc<Partition>, ErrorCode>) {
-        if std::mem::replace(&mut self.looked_up_at, metadata_end) == metadata_end {
+        if self.looked_up_at.replace(metadata_end) == Some(metadata_end) {
             return;
         }
         for (key, position) in &mut self.positions {
@@ -240,9 +227,7 @@ impl Session {
             if !is_same {
                 position.let_go();
                 position.partition = Some(found);
-                if !std::mem::replace(&mut position.is_queued, true) {
-                    self.to_read.push_back(*key);
-                }
+                position.enqueue(*key, &mut self.to_read);
             }
         }
     }
@@ -261,9 +246,7 @@ impl Session {
             // the ISR of a partition only after a read has reported that epoch, even if the partition is idle.
             for (key, position) in &mut self.positions {
                 position.let_go();
-                if !std::mem::replace(&mut position.is_queued, true) {
-                    self.to_read.push_back(*key);
-                }
+                position.enqueue(*key, &mut self.to_read);
             }
         }
         // The first read for an incremental response must not visit the rest of a long queue, and need not.
@@ -306,9 +289,7 @@ impl Session {
         for key in self.inbox.take().into_iter().chain(self.quiet.take()) {
             if let Some(position) = self.positions.get_mut(&key) {
                 position.unwatch(); // only one of the two watches has fired
-                if !std::mem::replace(&mut position.is_queued, true) {
-                    self.to_read.push_back(key);
-                }
+                position.enqueue(key, &mut self.to_read);
             }
         }
     }
@@ -333,8 +314,8 @@ impl Session {
         self.to_read.make_contiguous().sort_by_key(|key| !has_span(key));
         for key in std::mem::take(&mut self.was_read) {
             let Some(position) = self.positions.get_mut(&key) else { continue };
-            if position.found.take().is_some() && !std::mem::replace(&mut position.is_queued, true) {
-                self.to_read.push_back(key);
+            if position.found.take().is_some() {
+                position.enqueue(key, &mut self.to_read);
             }
         }
     }
@@ -358,8 +339,8 @@ impl Session {
             }
             let is_of_follower = self.follower.is_some();
             let found = found.map(|found| *found).or_else(|| Some((position.still_idle(self.scope?)?, None)));
-            if found.is_none() && !std::mem::replace(&mut position.is_queued, true) {
-                self.to_read.push_back(key);
+            if found.is_none() {
+                position.enqueue(key, &mut self.to_read);
             }
             let (read, span) = found.unwrap_or_else(|| (position.unread(is_of_follower), None));
             let has_error = read.code != ErrorCode::None;
@@ -387,6 +368,15 @@ impl Session {
             replicas.moves.reads.record(waited);
         }
         answers
+    }
+}
+
+impl Position {
+    /// Adds its key to the end of the queue, unless it is queued.
+    fn enqueue(&mut self, key: u32, to_read: &mut VecDeque<u32>) {
+        if !std::mem::replace(&mut self.is_queued, true) {
+            to_read.push_back(key);
+        }
     }
 }
 

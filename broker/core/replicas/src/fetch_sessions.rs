@@ -96,7 +96,8 @@ pub struct BorrowedSession {
     pub id: i32,
     /// The response contains only changed partitions.
     is_incremental: bool,
-    is_waiting: bool,
+    /// Counts the request among the waiting ones.
+    waiting: Option<Arc<()>>,
     session: Session,
     /// The connection that keeps a session without an id.
     keeper: Option<Arc<LastFetch>>,
@@ -136,9 +137,7 @@ impl BorrowedSession {
     /// Completes when another read may end the fetch, given the progress of the last one. The request counts as waiting
     /// from now on.
     pub async fn changed(&mut self, replicas: &Replicas, limits: Limits, mut progress: Progress) {
-        if !std::mem::replace(&mut self.is_waiting, true) {
-            self.sessions.waiting.fetch_add(1, Ordering::Relaxed);
-        }
+        self.waiting.get_or_insert_with(|| Arc::clone(&self.sessions.waiting));
         loop {
             self.session.changed().await;
             if !self.session.gather(replicas, limits, &mut progress) {
@@ -165,13 +164,10 @@ impl BorrowedSession {
 
 impl Drop for BorrowedSession {
     fn drop(&mut self) {
-        if self.is_waiting {
-            self.sessions.waiting.fetch_sub(1, Ordering::Relaxed);
-        }
         if self.id == 0 && self.keeper.is_none() {
             return;
         }
-        let session = std::mem::replace(&mut self.session, Session::new(Vec::new()));
+        let session = std::mem::take(&mut self.session);
         if let Some(keeper) = &self.keeper {
             self.sessions.last_fetches.keep(keeper, session);
             return;
@@ -191,8 +187,8 @@ pub struct FetchSessions {
     shards: Vec<Lock<Table>>,
     /// The number of requests for a new session, which go to the shards in turn.
     requested: AtomicUsize,
-    /// The number of waiting fetches. They are futures, which cannot be enumerated.
-    waiting: AtomicUsize,
+    /// Each waiting fetch has a clone. They are futures, which cannot be enumerated.
+    waiting: Arc<()>,
     last_fetches: LastFetches,
 }
 
@@ -244,12 +240,8 @@ impl FetchSessions {
             evicted: 0,
         };
         let shards = (0..count).map(|index| Lock::new(ranks::TABLE, table(index))).collect();
-        FetchSessions {
-            shards,
-            requested: AtomicUsize::new(0),
-            waiting: AtomicUsize::new(0),
-            last_fetches: LastFetches::new(usage),
-        }
+        let last_fetches = LastFetches::new(usage);
+        FetchSessions { shards, requested: AtomicUsize::new(0), waiting: Arc::default(), last_fetches }
     }
 
     fn shard(&self, id: i32) -> &Lock<Table> {
@@ -258,7 +250,7 @@ impl FetchSessions {
 
     /// Returns the number of waiting fetches.
     pub fn waiting(&self) -> usize {
-        self.waiting.load(Ordering::Relaxed)
+        Arc::strong_count(&self.waiting) - 1
     }
 
     /// Returns the numbers of sessions, of their partitions, and of evictions.
@@ -292,15 +284,13 @@ impl FetchSessions {
         let borrowed = |id, is_incremental, session| {
             self.last_fetches.give_way();
             let sessions = Arc::clone(self);
-            BorrowedSession { sessions, id, is_incremental, is_waiting: false, session, keeper: None }
+            BorrowedSession { sessions, id, is_incremental, waiting: None, session, keeper: None }
         };
         if !fields.is_incremental() {
             let session = Session::new(asked);
             if fields.id != 0 {
-                drop(
-                    self.shard(fields.id)
-                        .with(|table| table.slot(owner, fields.id).is_some().then(|| table.end(fields.id))),
-                );
+                let end = |table: &mut Table| table.slot(owner, fields.id).is_some().then(|| table.end(fields.id));
+                drop(self.shard(fields.id).with(end));
             }
             if !fields.is_initial() {
                 return Ok(borrowed(0, false, session));
@@ -310,13 +300,8 @@ impl FetchSessions {
         let mut session = self.shard(fields.id).with(|table| table.take(now, owner, fields, kind.by_id))?;
         asked.into_iter().for_each(|asked| _ = session.put(asked));
         forgotten.iter().for_each(|place| session.remove(place));
-        let is_kept = self.shard(fields.id).with(|table| table.resize(fields.id, session.weight()));
-        match is_kept {
-            Resized::Kept => Ok(borrowed(fields.id, true, session)),
-            Resized::Empty => Ok(borrowed(0, false, session)),
-            // The client starts over, and is served without a session if there is still no room.
-            Resized::TooLarge => Err(ErrorCode::FetchSessionIdNotFound),
-        }
+        let is_kept = self.shard(fields.id).with(|table| table.resize(fields.id, session.weight()))?;
+        Ok(borrowed(if is_kept { fields.id } else { 0 }, is_kept, session))
     }
 
     /// Returns the id of a new session, or 0. Where Kafka's rules find no room, the heaviest user's sessions yield.
@@ -325,11 +310,8 @@ impl FetchSessions {
         loop {
             let (_evicted, id, yielding) = shard.with(|table| {
                 let (evicted, id) = table.create(now, owner, kind, places);
-                (
-                    evicted,
-                    id,
-                    if id == 0 && 0 < places { table.choose_yielding(owner, places_for(places)) } else { None },
-                )
+                let lacks_room = id == 0 && 0 < places;
+                (evicted, id, if lacks_room { table.choose_yielding(owner, places_for(places)) } else { None })
             });
             let Some(yielding) = yielding else { return id };
             shard = self.shard(yielding);
@@ -344,13 +326,6 @@ impl FetchSessions {
 /// Returns the memory of a session in units of [`PLACE_BYTES`]. A session without partitions is not kept.
 fn places_for(partitions: usize) -> usize {
     if partitions == 0 { 0 } else { SESSION_PLACES + partitions }
-}
-
-/// The outcome of resizing a session.
-enum Resized {
-    Kept,
-    Empty,
-    TooLarge,
 }
 
 impl Table {
@@ -401,21 +376,22 @@ impl Table {
         Ok(session)
     }
 
-    fn resize(&mut self, id: i32, places: usize) -> Resized {
-        let Some(before) = self.candidates.resize(id, places) else { return Resized::Empty };
+    /// Returns whether the session is kept, which an empty one is not. Fails if it has become too large.
+    fn resize(&mut self, id: i32, places: usize) -> Result<bool, ErrorCode> {
+        let Some(before) = self.candidates.resize(id, places) else { return Ok(false) };
         if before != places {
             self.count(id, before, places);
         }
         if before < places && self.places_max_for(self.slots[&id].kind) < self.places() {
             self.end(id);
             self.evicted += 1;
-            return Resized::TooLarge;
+            // The client starts over, and is served without a session if there is still no room.
+            return Err(ErrorCode::FetchSessionIdNotFound);
         }
         if places == 0 {
             self.end(id);
-            return Resized::Empty;
         }
-        Resized::Kept
+        Ok(0 < places)
     }
 
     /// Creates a slot. Returns the evicted sessions and the new id, which is 0 if there is no room.

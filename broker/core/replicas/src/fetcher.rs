@@ -133,18 +133,18 @@ impl Fetcher {
             if self.wanted.is_empty() && self.unsettled.is_empty() && self.try_end() {
                 return self.set_unanswered(false);
             }
-            let view = &self.replicas.view;
+            let view = &self.replicas.env.view;
             // The leader needs the broker epoch to detect that this follower restarted and may have lost records.
             let registered = view.address_of(self.lane.leader).zip(view.broker_epoch());
             let Some((address, epoch)) = registered.filter(|_| !self.wanted.is_empty()) else {
-                self.replicas.disks.sleep(due.min(IDLE)).await;
+                self.replicas.env.disks.sleep(due.min(IDLE)).await;
                 continue;
             };
             if let Err(error) = self.fetch_once(&address, epoch, due).await {
                 tracing::debug!(leader = self.lane.leader.0, "copy partitions: {error}");
                 self.session = Session::replacing(self.session.id);
                 self.size.reset();
-                self.replicas.disks.sleep(self.backoff()).await;
+                self.replicas.env.disks.sleep(self.backoff()).await;
             }
         }
     }
@@ -218,10 +218,10 @@ impl Fetcher {
     /// Sends one fetch, and appends what arrives.
     async fn fetch_once(&mut self, from: &Address, epoch: BrokerEpoch, wait_max: Duration) -> Result<(), PeerError> {
         let loads_of = self.due_loads().into();
-        let (replication, identity) = (self.replicas.view.config().replication, &self.replicas.view.identity);
+        let (replication, identity) = (self.replicas.env.view.config().replication, &self.replicas.env.view.identity);
         let (partition_max, response_max) = self.size.limits(&replication);
-        let budget = self.replicas.view.usage(Part::Replication).budget();
-        let response_max = response_max.min(self.size.share(&self.replicas.view.config(), budget));
+        let budget = self.replicas.env.view.usage(Part::Replication).budget();
+        let response_max = response_max.min(self.size.share(&self.replicas.env.view.config(), budget));
         let bytes = |bytes: u32| i32::try_from(bytes).unwrap_or(i32::MAX);
         let request = FetchRequest {
             cluster_id: Some(identity.cluster_id.clone().into()),
@@ -241,7 +241,7 @@ impl Fetcher {
         self.set_unanswered(true);
         let answer = self.peers.send(from, &request, replication.socket_timeout).await?;
         let elapsed = self.now().since(sent);
-        let _charge = self.replicas.view.usage(Part::Replication).charge(answer.bytes());
+        let _charge = self.replicas.env.view.usage(Part::Replication).charge(answer.bytes());
         let response: FetchResponse<'_> = answer.read()?;
         accepted(response.error_code).map_err(PeerError::Refused)?;
         self.set_unanswered(false);
@@ -272,7 +272,7 @@ impl Fetcher {
         response: &FetchResponse<'_>,
         downloaded: &BTreeMap<Key, Vec<u8>>,
     ) -> (Vec<Key>, Payload) {
-        let now = self.replicas.disks.runtime().now();
+        let now = self.replicas.env.now();
         let mut appending = Vec::new();
         let mut payload = Payload::default();
         for topic in &response.responses {
@@ -329,7 +329,7 @@ impl Fetcher {
         let mut timeout = None;
         for key in appending {
             let Some(taking) = self.taking.get_mut(&key) else { continue };
-            let timeout = timeout.get_or_insert_with(|| self.replicas.disks.sleep(DISK_WAIT_MAX));
+            let timeout = timeout.get_or_insert_with(|| self.replicas.env.disks.sleep(DISK_WAIT_MAX));
             let Some(is_healthy) = before(timeout, taking).await else { return };
             self.taking.remove(&key);
             self.pause_unless(is_healthy, key);
@@ -346,10 +346,10 @@ impl Fetcher {
     }
 
     fn backoff(&self) -> Duration {
-        self.replicas.view.config().replication.fetch_backoff.min(BACKOFF_MAX)
+        self.replicas.env.view.config().replication.fetch_backoff.min(BACKOFF_MAX)
     }
 
     fn now(&self) -> Instant {
-        self.replicas.disks.runtime().now().instant
+        self.replicas.env.now().instant
     }
 }

@@ -51,11 +51,12 @@ enum Located {
 
 impl Folders {
     pub(crate) fn new(env: &Arc<Env>, directories: &Directories, table: &Arc<Table>, found: FoundFolders) -> Arc<Self> {
+        let survivors = Survivors { found: found.keys().cloned().collect(), ..Survivors::default() };
         Arc::new(Folders {
             env: Arc::clone(env),
             directories: Arc::clone(directories),
             table: Arc::clone(table),
-            survivors: Lock::new(ranks::TABLE, Some(Survivors::new(found.keys().cloned().collect()))),
+            survivors: Lock::new(ranks::TABLE, Some(survivors)),
             found: Lock::new(ranks::TABLE, Some(found)),
             preferred: Lock::new(ranks::TABLE, BTreeMap::new()),
             has_lost: AtomicBool::new(false),

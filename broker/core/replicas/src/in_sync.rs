@@ -29,8 +29,8 @@ impl Replicas {
     pub async fn keep_in_sync(self: Arc<Self>, controller: Arc<ControllerThread>) {
         let lag_log = LagLog::default();
         loop {
-            self.disks.sleep(INTERVAL).await;
-            let Some(epoch) = self.view.broker_epoch() else { continue };
+            self.env.disks.sleep(INTERVAL).await;
+            let Some(epoch) = self.env.view.broker_epoch() else { continue };
             let listed = self.directories.iter().flat_map(|directory| directory.agenda.take(Chore::InSync));
             let (partitions, asked) = visit(listed.collect(), |listed| self.proposals(listed, &lag_log));
             if !asked.is_empty() {
@@ -44,8 +44,8 @@ impl Replicas {
         listed: Vec<(TopicId, Arc<Partition>)>,
         lag_log: &LagLog,
     ) -> (Vec<Arc<Partition>>, Vec<InSync>) {
-        let image = self.view.image();
-        let lag_max = self.view.config().replication.lag_max;
+        let image = self.env.view.image();
+        let lag_max = self.env.view.config().replication.lag_max;
         let proposed = listed.into_iter().filter_map(|(topic, partition)| {
             let is_eligible = |node: NodeId, epoch: Option<BrokerEpoch>| {
                 let broker = image.cluster.broker(node).filter(|broker| broker.is_active());
@@ -57,7 +57,7 @@ impl Replicas {
                         && directory.is_none_or(|id| broker.has_online_directory(id))
                 })
             };
-            let proposed = partition.propose(&self.disks, topic, lag_max, lag_log, is_eligible)?;
+            let proposed = partition.propose(&self.env.disks, topic, lag_max, lag_log, is_eligible)?;
             Some((partition, proposed))
         });
         proposed.unzip()
@@ -72,7 +72,7 @@ impl Replicas {
     ) {
         let changes: Vec<_> =
             partitions.iter().zip(&asked).map(|(partition, asked)| partition.count_isr_change(asked)).collect();
-        let own = self.view.identity.node_id;
+        let own = self.env.node_id();
         let (request, deciding) = (request(own, epoch, &asked), asked.clone());
         let decide = move |controller: &mut Controller, config: &_, _: &_, now| {
             controller.alter_partitions(config, (own, epoch), &deciding, now)
@@ -93,7 +93,7 @@ impl Replicas {
         for ((partition, asked), altered) in partitions.iter().zip(&asked).zip(altered) {
             let members: Vec<i32> = asked.isr.iter().map(|(node, _)| node.0).collect();
             tracing::debug!(partition = %partition.name, ?members, answer = ?altered.as_ref().map(|_| ()), "in sync");
-            partition.on_altered(&self.disks, &altered);
+            partition.on_altered(&self.env.disks, &altered);
         }
         self.moves.on_partition_changed();
     }
@@ -124,25 +124,21 @@ fn read(answer: &PeerAnswer, asked: &[InSync]) -> Result<Result<Vec<Altered>, Er
     if let Err(code) = accepted(response.error_code) {
         return Ok(Err(code));
     }
-    let received: std::collections::BTreeMap<(TopicId, PartitionIndex), Altered> = response
-        .topics
-        .iter()
-        .flat_map(|topic| {
-            let id = TopicId(topic.topic_id);
-            let partitions: Vec<_> = topic.partitions.iter().collect();
-            partitions.into_iter().map(move |one| {
-                let described = Described {
-                    isr: one.isr.iter().map(NodeId).collect(),
-                    leader: Some(NodeId(one.leader_id)).filter(|leader| 0 <= leader.0),
-                    leader_epoch: LeaderEpoch(one.leader_epoch),
-                    partition_epoch: one.partition_epoch,
-                    recovery: LeaderRecovery::from_code(one.leader_recovery_state).unwrap_or_default(),
-                    ..Described::default()
-                };
-                ((id, PartitionIndex(one.partition_index)), accepted(one.error_code).map(|()| described))
-            })
-        })
-        .collect();
+    let mut received = std::collections::BTreeMap::new();
+    for topic in &response.topics {
+        for one in &topic.partitions {
+            let described = Described {
+                isr: one.isr.iter().map(NodeId).collect(),
+                leader: Some(NodeId(one.leader_id)).filter(|leader| 0 <= leader.0),
+                leader_epoch: LeaderEpoch(one.leader_epoch),
+                partition_epoch: one.partition_epoch,
+                recovery: LeaderRecovery::from_code(one.leader_recovery_state).unwrap_or_default(),
+                ..Described::default()
+            };
+            let key = (TopicId(topic.topic_id), PartitionIndex(one.partition_index));
+            received.insert(key, accepted(one.error_code).map(|()| described));
+        }
+    }
     let answer =
         |one: &InSync| received.get(&(one.topic, one.index)).cloned().unwrap_or(Err(ErrorCode::NetworkException));
     Ok(Ok(asked.iter().map(answer).collect()))

@@ -3,19 +3,18 @@
 //! A local follower is never used, because it may lack a record that was just acknowledged. A local leader is called
 //! directly, because a broker may be unable to reach its own advertised address.
 
-use std::sync::Arc;
-
 use ottla_commit_log::compaction::Removals;
-use ottla_peers::{PeerError, Peers, accepted};
+use ottla_peers::{PeerAnswer, PeerError, Peers, accepted};
 use ottla_records::{AbortedFilter, Decompressor, stored_batches};
 use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
-use ottla_waiting::{Inbox, before};
+use ottla_waiting::before;
 use ottla_wire::fetch_request::{FetchPartition, FetchTopic};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse, Records};
+use ottla_wire::{ErrorCode, FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse, Message, Records};
 
 use crate::partition::{Fetched, Isolation, OffsetSpec, Partition, PartitionRequest, Place, Scope, TopicKey};
 use crate::replicas::Replicas;
+use crate::tiered::{Miss, loaded};
 
 /// The timeout of each request. A hanging leader delays the round that asks its successor by this much.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -59,7 +58,7 @@ impl Chunk {
 impl<'a> Leader<'a> {
     /// Finds the leader of a partition, if it has one.
     pub fn find(replicas: &'a Replicas, peers: &'a Peers, topic_id: TopicId, index: PartitionIndex) -> Option<Self> {
-        let image = replicas.view.image();
+        let image = replicas.env.view.image();
         let topic = image.topics.get(topic_id)?;
         let partition = topic.partition(index)?;
         let (node, epoch) = (partition.leader?, partition.leader_epoch);
@@ -118,7 +117,7 @@ impl<'a> Leader<'a> {
     }
 
     fn is_local(&self) -> bool {
-        self.node == self.replicas.view.identity.node_id
+        self.node == self.replicas.env.node_id()
     }
 
     fn failed(&self, error: &PeerError) -> String {
@@ -129,11 +128,17 @@ impl<'a> Leader<'a> {
         &self,
         act: impl FnOnce(&Partition) -> Result<T, ErrorCode> + Send + 'static,
     ) -> Result<T, PeerError> {
-        let done = self.replicas.with_partition(self.topic_id, self.index, act).get();
-        before(self.replicas.disks.sleep(TIMEOUT), done)
-            .await
-            .ok_or(PeerError::Late(TIMEOUT))?
-            .map_err(PeerError::Refused)
+        self.in_time(self.replicas.with_partition(self.topic_id, self.index, act).get()).await
+    }
+
+    async fn in_time<T>(&self, work: impl Future<Output = Result<T, ErrorCode>>) -> Result<T, PeerError> {
+        let done = before(self.replicas.env.disks.sleep(TIMEOUT), work).await;
+        done.ok_or(PeerError::Late(TIMEOUT))?.map_err(PeerError::Refused)
+    }
+
+    async fn send<'m>(&self, request: &impl Message<'m>) -> Result<PeerAnswer, PeerError> {
+        let address = self.replicas.env.view.address_of(self.node);
+        self.peers.send(&address.ok_or(PeerError::Refused(ErrorCode::BrokerNotAvailable))?, request, TIMEOUT).await
     }
 
     async fn fetch_locally(&self, offset: Offset, bytes_max: u32) -> Result<Chunk, PeerError> {
@@ -150,24 +155,14 @@ impl<'a> Leader<'a> {
         if !partition.reads_offloaded(&asked, scope) {
             return self.locally(move |partition| Chunk::read(partition.fetch(&asked, scope, bytes_max, true))).await;
         }
-        let inbox = Arc::<Inbox>::default();
-        let load = async {
-            loop {
-                if let Some(fetched) = partition.fetch_offloaded(&asked, scope.isolation, bytes_max, true, (&inbox, 0))
-                {
-                    return fetched;
-                }
-                inbox.changed().await;
-                inbox.take();
-            }
-        };
-        let fetched = before(self.replicas.disks.sleep(TIMEOUT), load).await.ok_or(PeerError::Late(TIMEOUT))?;
+        let load = loaded(|notify| {
+            partition.fetch_offloaded(&asked, scope.isolation, bytes_max, true, notify).ok_or(Miss::Loading)
+        });
+        let fetched = self.in_time(load).await?;
         self.locally(move |_| Chunk::read(fetched)).await
     }
 
     async fn list_remotely(&self, timestamp: i64) -> Result<Offset, PeerError> {
-        let address =
-            self.replicas.view.address_of(self.node).ok_or(PeerError::Refused(ErrorCode::BrokerNotAvailable))?;
         let partition =
             ListOffsetsPartition { partition_index: self.index.0, current_leader_epoch: self.epoch.0, timestamp };
         let request = ListOffsetsRequest {
@@ -178,7 +173,7 @@ impl<'a> Leader<'a> {
                 .into(),
             ..Default::default()
         };
-        let answer = self.peers.send(&address, &request, TIMEOUT).await?;
+        let answer = self.send(&request).await?;
         let response: ListOffsetsResponse<'_> = answer.read()?;
         let listed = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next());
         let listed = listed.ok_or(PeerError::Refused(ErrorCode::UnknownTopicOrPartition))?;
@@ -187,8 +182,6 @@ impl<'a> Leader<'a> {
     }
 
     async fn fetch_remotely(&self, offset: Offset, bytes_max: u32) -> Result<Chunk, PeerError> {
-        let address =
-            self.replicas.view.address_of(self.node).ok_or(PeerError::Refused(ErrorCode::BrokerNotAvailable))?;
         let partition = FetchPartition {
             partition: self.index.0,
             current_leader_epoch: self.epoch.0,
@@ -205,7 +198,7 @@ impl<'a> Leader<'a> {
             include_removals: true,
             ..FetchRequest::default()
         };
-        let answer = self.peers.send(&address, &request, TIMEOUT).await?;
+        let answer = self.send(&request).await?;
         let response: FetchResponse<'_> = answer.read()?;
         accepted(response.error_code).map_err(PeerError::Refused)?;
         // A response has no partitions while a quota throttles this broker.

@@ -107,14 +107,14 @@ impl Replicas {
     /// Samples the load of replicas and adapts the rate of moves, until the task is dropped.
     pub async fn measure(self: Arc<Self>) {
         for round in 1u64.. {
-            self.disks.sleep(INTERVAL).await;
+            self.env.disks.sleep(INTERVAL).await;
             let now = self.env.now().instant;
             if round.is_multiple_of(LOAD_INTERVALS) {
                 let listed = self.directories.iter().flat_map(|directory| directory.agenda.take(Chore::Load)).collect();
                 let due = if round.is_multiple_of(IDLE_LOAD_INTERVALS) { self.table.by_topic() } else { listed };
                 visit(due, |partitions| partitions.iter().for_each(|(_, partition)| _ = partition.sample_load(now)));
             }
-            self.moves.adapt(&self.table, &self.view.config(), now);
+            self.moves.adapt(&self.table, &self.env.view.config(), now);
         }
     }
 
@@ -123,17 +123,17 @@ impl Replicas {
         let logs = before(Arc::clone(&self).keep_recovery_points(place), Arc::clone(&self).keep_up(place));
         let directory = &self.directories[place];
         match &directory.group_commit {
-            Some(group_commit) => _ = before(group_commit.maintain(&self.disks, directory), logs).await,
+            Some(group_commit) => _ = before(group_commit.maintain(&self.env.disks, directory), logs).await,
             None => _ = logs.await,
         }
     }
 
     /// Syncs all logs and checkpoints them, periodically. That can take long, so nothing else waits for it.
     async fn keep_recovery_points(self: Arc<Self>, place: usize) {
-        let (disks, disk) = (&self.disks, self.directories[place].disk);
+        let (disks, disk) = (&self.env.disks, self.directories[place].disk);
         let mut took = Duration::ZERO;
         loop {
-            let interval = self.view.config().log.recovery_point_interval.max(INTERVAL);
+            let interval = self.env.view.config().log.recovery_point_interval.max(INTERVAL);
             disks.sleep(interval - took.min(interval / 2)).await;
             let began = disks.runtime().now().instant;
             let this = Arc::clone(&self);
@@ -151,7 +151,7 @@ impl Replicas {
     async fn is_any_growing(&self, partitions: &[Arc<Partition>]) -> bool {
         let ends: Vec<_> = partitions.iter().map(|partition| partition.log_end()).collect();
         if !ends.is_empty() {
-            self.disks.sleep(GAP_MAX).await;
+            self.env.disks.sleep(GAP_MAX).await;
         }
         partitions.iter().zip(ends).any(|(partition, end)| end < partition.log_end())
     }
@@ -164,15 +164,15 @@ impl Replicas {
     }
 
     async fn keep_up(self: Arc<Self>, place: usize) {
-        let (disks, disk) = (&self.disks, self.directories[place].disk);
-        let mut due = Schedule::new(&self.view.config(), disks.runtime().now().instant);
+        let (disks, disk) = (&self.env.disks, self.directories[place].disk);
+        let mut due = Schedule::new(&self.env.view.config(), disks.runtime().now().instant);
         loop {
             disks.sleep(INTERVAL).await;
             let now = disks.runtime().now();
             let expires = self.env.wall_clock.is_trusted(now);
             self.retry_refused(place);
             self.directories[place].tails.sweep(now.instant);
-            let tasks = due.take(&self.view.config(), now.instant);
+            let tasks = due.take(&self.env.view.config(), now.instant);
             let this = Arc::clone(&self);
             disks.later(disk, Work::Sync, move || this.sync_late(place, now.instant)).await;
             let (this, survey) = (Arc::clone(&self), tasks.survey);
@@ -192,17 +192,20 @@ impl Replicas {
     fn sync_late(&self, place: usize, now: Instant) {
         let (mut total, mut busy) = (0, self.directories[place].listed(Chore::Sync));
         busy.retain(|partition| {
-            let unsynced = partition.sync_if_late(&self.disks, now).unwrap_or(0);
+            let unsynced = partition.sync_if_late(&self.env.disks, now).unwrap_or(0);
             total += unsynced;
             BUSY_BYTES_MIN <= unsynced
         });
         if UNSYNCED_BYTES_MAX < total {
-            busy.iter().for_each(|partition| partition.queue_sync(&self.disks));
+            busy.iter().for_each(|partition| partition.queue_sync(&self.env.disks));
         }
     }
 
     fn run_tasks(&self, place: usize, tasks: Tasks, expires: bool, now: Now) {
-        self.directories[place].listed(Chore::Repair).iter().for_each(|partition| partition.repair(&self.disks, now));
+        self.directories[place]
+            .listed(Chore::Repair)
+            .iter()
+            .for_each(|partition| partition.repair(&self.env.disks, now));
         self.directories[place].listed(Chore::Unlink).iter().for_each(|partition| unlink(partition, now));
         self.directories[place].forget_removed_journals(&*self.env.files);
         if tasks.producers {
@@ -218,7 +221,7 @@ impl Replicas {
         if tasks.producer_memory && budget.is_limited() {
             self.admission.order.expire(now.instant);
             // A broker that is cut off does not know which partitions are unavailable.
-            let may_forget = expires && self.view.is_current(now.instant);
+            let may_forget = expires && self.env.view.is_current(now.instant);
             for idle in EARLY_EXPIRATIONS.into_iter().take_while(|_| may_forget && budget.is_short()) {
                 let partitions = self.table.of_directory(place);
                 let fair_share = budget.fair_share(partitions.len() * self.directories.len());
@@ -227,7 +230,7 @@ impl Replicas {
         }
         if tasks.retention {
             let partitions = self.table.writable(&self.directories[place]);
-            if !partitions.is_empty() && !self.view.is_current(now.instant) {
+            if !partitions.is_empty() && !self.env.view.is_current(now.instant) {
                 tracing::warn!(
                     "the metadata may be outdated, so retention and compaction pause on volumes that are less than {NEARLY_FULL_PERCENT}% full; check the controllers"
                 );
@@ -278,9 +281,9 @@ fn expire_producers(mut expire: impl FnMut(Option<Duration>) -> usize) {
 
 /// Applies retention to a log. Without `expires`, only the size limit applies. Offloaded records need current metadata.
 fn retain(replicas: &Replicas, partition: &Partition, expires: bool, now: Now) {
-    let view = &replicas.view;
+    let view = &replicas.env.view;
     let Some((retained, has_deleted_files)) = partition.trim(|log| {
-        let may_remove = partition.may_remove(view, replicas.disks.runtime().now().instant);
+        let may_remove = partition.may_remove(view, replicas.env.now().instant);
         let is_current = may_remove && view.is_registered(&view.image());
         partition.apply_settings(log);
         if !may_remove {

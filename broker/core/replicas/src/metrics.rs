@@ -9,7 +9,7 @@ use ottla_waiting::{BoxFuture, Timings, Work, all, before};
 use ottla_wire::ErrorCode;
 
 use crate::cleaner::CleanerMetrics;
-use crate::counts::Traffic;
+use crate::counts::{Traffic, TrafficCounts};
 use crate::diskless::DisklessMetrics;
 use crate::load::Load;
 use crate::moves::MoveMetrics;
@@ -146,17 +146,17 @@ impl Replicas {
 
     /// Returns the traffic of each topic, and the total including deleted topics.
     pub fn traffic(&self) -> (Vec<(TopicName, Traffic)>, Traffic) {
-        let topics: Vec<_> = self.topic_counts().into_iter().map(|(topic, counts)| (topic, counts.read())).collect();
-        let mut total = self.other_counts.read();
-        for (_, traffic) in &topics {
-            total += *traffic;
-        }
-        (topics, total)
+        let topics =
+            Vec::from_iter(self.topic_counts.read().iter().map(|(topic, counts)| (topic.clone(), counts.read())));
+        let total = TrafficCounts::default();
+        total.absorb(self.other_counts.read());
+        topics.iter().for_each(|(_, traffic)| total.absorb(*traffic));
+        (topics, total.read())
     }
 
     /// Returns the number of produce requests that wait for a disk or for a commit.
     pub fn waiting_produces(&self) -> usize {
-        self.waiting_produces.load(Ordering::Relaxed)
+        Arc::strong_count(&self.waiting_produces) - 1
     }
 
     /// Returns the number of committed offsets that replicas have discarded since startup.
@@ -209,7 +209,7 @@ impl Replicas {
     /// Returns the number of partitions with a transaction that has exceeded the maximum timeout.
     pub fn count_late_transactions(&self) -> usize {
         let (now, allowed) =
-            (self.disks.runtime().now().wall, self.view.config().transactions.timeout_max + LATE_TRANSACTION_MARGIN);
+            (self.env.now().wall, self.env.view.config().transactions.timeout_max + LATE_TRANSACTION_MARGIN);
         let oldest = self.table.all().into_iter().filter_map(|partition| partition.status().oldest_transaction);
         oldest.filter(|written| 0 < written.0 && (allowed.as_millis() as i64) < now.0 - written.0).count()
     }
@@ -218,8 +218,8 @@ impl Replicas {
     pub async fn measure_volumes(&self) -> Vec<Option<(u64, u64)>> {
         let volumes = self.directories.iter().map(|directory| {
             let (env, path) = (Arc::clone(&self.env), directory.path.clone());
-            let asked = self.disks.later(directory.disk, Work::Serve, move || env.volume(&path));
-            let deadline = self.disks.sleep(VOLUME_MAX);
+            let asked = self.env.disks.later(directory.disk, Work::Serve, move || env.volume(&path));
+            let deadline = self.env.disks.sleep(VOLUME_MAX);
             Box::pin(async { before(deadline, asked).await.flatten() }) as BoxFuture<Option<(u64, u64)>>
         });
         all(volumes.collect()).await
@@ -234,7 +234,7 @@ impl Replicas {
         let trashes = self.directories.iter().map(|directory| directory.usable_trash());
         let trash_bytes = Vec::from_iter(trashes.map(|trash| trash.map_or(Some(0), |trash| trash.known_bytes())));
         let volumes = self.measure_volumes().await;
-        let config = self.view.config();
+        let config = self.env.view.config();
         let directories = self.directories.iter().zip(volumes).zip(trash_bytes);
         let mut directories: Vec<DirectoryMetrics> = directories
             .map(|((directory, volume), trash_bytes)| DirectoryMetrics {
@@ -247,7 +247,7 @@ impl Replicas {
             })
             .collect();
         let mut logs: Vec<(usize, TopicPartition, LogMetrics)> = Vec::new();
-        let now = self.disks.runtime().now().instant;
+        let now = self.env.now().instant;
         for partition in self.table.all() {
             let (status, index, place) = (partition.status(), partition.index(), partition.directory().place);
             // A log that is not open is listed with size 0, because a directory that looks empty may be removed.

@@ -44,7 +44,6 @@ use parking_lot::Mutex;
 pub(crate) use self::commit::CommitWatch;
 pub use self::followers::Follower;
 pub(crate) use self::followers::Followers;
-use self::moving::Moving;
 pub(crate) use self::outline::outline_batches;
 pub use self::outline::{BatchOutline, Outline, Readable};
 pub(crate) use self::producers::IDLE_MIN;
@@ -82,7 +81,8 @@ pub struct Partition {
     pub(crate) load: LoadMeter,
     /// Set if the broker has tiered storage.
     pub(crate) remote: Option<Arc<Remote>>,
-    moving: Moving,
+    /// A reassignment is adding replicas. The fetch path reads this instead of locking `followers`.
+    has_adding: AtomicBool,
     /// Which fetcher replicates the partition.
     pub(crate) seat: Seat,
     /// Set only if the topic is or was diskless. No other lock is taken while it is held.
@@ -131,7 +131,7 @@ struct LogState {
 }
 
 /// The state of a partition that can be read without locking its log.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct PartitionStatus {
     pub(crate) role: Role,
     pub(crate) phase: Phase,
@@ -169,9 +169,10 @@ pub(crate) struct PartitionStatus {
 }
 
 /// The state of a partition's log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Phase {
     /// The log is being opened or created. Requests wait for it.
+    #[default]
     Opening,
     /// The log is open.
     Open,
@@ -182,7 +183,7 @@ pub(crate) enum Phase {
 }
 
 /// The partition's leadership and replica counts, from the metadata.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Role {
     pub(crate) leader: Option<NodeId>,
     pub(crate) is_leader: bool,
@@ -292,29 +293,11 @@ impl Partition {
         followers: Followers,
         remote: Option<Arc<Remote>>,
     ) -> Partition {
-        let role = followers.role();
         let status = PartitionStatus {
-            role,
-            phase: Phase::Opening,
-            log_start: Offset::ZERO,
-            local_start: Offset::ZERO,
-            start_epoch: None,
-            found_end: Offset::ZERO,
-            start_in_sync: Offset::ZERO,
-            last_stable: Offset::ZERO,
-            log_end: Offset::ZERO,
+            role: followers.role(),
             last_epoch: LeaderEpoch::NONE,
             led_from: (LeaderEpoch::NONE, Offset::ZERO),
-            accepted: Offset::ZERO,
-            bytes: 0,
-            end_position: SegmentPosition::default(),
-            segments: 0,
-            removals: Removals::default(),
-            unfinished_copy: None,
-            producers: 0,
-            oldest_transaction: None,
-            must_sync: false,
-            has_failed: false,
+            ..PartitionStatus::default()
         };
         Partition {
             name,
@@ -324,10 +307,10 @@ impl Partition {
             counts,
             load: LoadMeter::new(followers.duty(), followers.since()),
             remote,
-            moving: Moving::new(&followers),
+            has_adding: followers.has_adding().into(),
             seat: Seat::default(),
             ledger: Mutex::default(),
-            entries: Entries::new(),
+            entries: Entries::default(),
             opening: Lock::new(ranks::RECOVERY, ()),
             log: Lock::new(ranks::LOG, None),
             status: Watched::new(ranks::PUBLISHED_STATE, status, Offset::ZERO),
@@ -389,7 +372,7 @@ impl Partition {
     pub(crate) fn enter(&self, phase: Phase) {
         let ((), woken) = self.status.update_and_wake(|status| status.phase = phase);
         self.schedule(Chore::InSync);
-        drop(woken.and(self.appended.update_and_wake(|()| ()).1));
+        drop(woken.and(self.wake_followers()));
     }
 
     /// Applies the partition's state from the image.
@@ -403,11 +386,11 @@ impl Partition {
         // The role is updated under the followers' lock, so that concurrent changes apply to both in the same order.
         let (role, woken) = self.followers.with(|followers| {
             change(followers);
-            self.moving.update(followers);
+            self.has_adding.store(followers.has_adding(), Ordering::Release);
             let role = followers.role();
             (role, self.status.update_and_wake(|status| status.role = role).1)
         });
-        drop(woken.and(self.appended.update_and_wake(|()| ()).1));
+        drop(woken.and(self.wake_followers()));
         self.schedule(Chore::Load);
         if role.is_leader {
             self.schedule(Chore::InSync);

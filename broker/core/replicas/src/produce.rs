@@ -4,7 +4,7 @@ mod outcome;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_config::memory::Part;
 use ottla_parcels::Pointer;
@@ -54,26 +54,21 @@ pub struct Relayed {
 
 /// Counts a produce request while it waits.
 #[derive(Debug)]
-pub struct WaitingProduce(Arc<AtomicUsize>);
-
-impl Drop for WaitingProduce {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
-    }
+pub struct WaitingProduce {
+    _counted: Arc<()>,
 }
 
 impl Replicas {
     /// Counts a produce request as waiting until the result is dropped.
     pub fn begin_waiting(&self) -> WaitingProduce {
-        self.waiting_produces.fetch_add(1, Ordering::Relaxed);
-        WaitingProduce(Arc::clone(&self.waiting_produces))
+        WaitingProduce { _counted: Arc::clone(&self.waiting_produces) }
     }
 
     /// Returns whether batches wait beyond the budget of the backlogs or the store. A connection whose produce is not appended yet must
     /// then keep the memory of that request reserved, which slows producers down.
     pub fn has_backlog_overflow(&self) -> bool {
         self.directories.iter().any(|directory| directory.health.backlog.has_overflow())
-            || self.view.usage(Part::Store).budget() < self.view.usage(Part::Store).bytes()
+            || self.env.view.usage(Part::Store).budget() < self.env.view.usage(Part::Store).bytes()
     }
 
     /// Counts a batch that is refused before it reaches its partition.
@@ -175,7 +170,7 @@ impl Replicas {
                 accepted.ok_or(ErrorCode::RequestTimedOut)??;
             }
             let committed_by = |deadline| {
-                before(self.disks.runtime().sleep_until(deadline), partition.committed(last_offset, led_since))
+                before(self.env.disks.runtime().sleep_until(deadline), partition.committed(last_offset, led_since))
             };
             if acks == Acks::All {
                 committed_by(deadlines.commit).await.ok_or(ErrorCode::RequestTimedOut)??;
@@ -201,14 +196,14 @@ impl Replicas {
                 // waits instead, for as long as its connection may be idle.
                 std::future::pending::<()>().await;
             }
-            self.disks.runtime().sleep_until(deadlines.own_work).await;
+            self.env.disks.runtime().sleep_until(deadlines.own_work).await;
         };
         before(deadline, work).await
     }
 
     /// Tells the throttle of moves how long a batch took.
     fn record_latency(&self, arrived: Instant) {
-        self.moves.produces.record(self.disks.runtime().now().instant.since(arrived));
+        self.moves.produces.record(self.env.now().instant.since(arrived));
     }
 }
 

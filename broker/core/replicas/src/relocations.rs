@@ -160,7 +160,7 @@ impl Relocations {
     /// Starts moving a replica to a directory, or changes the target of its move.
     pub(crate) fn begin(self: &Arc<Self>, key: Key, partition: Arc<Partition>, to: usize) {
         if self.want(key, partition.directory().place, to) {
-            self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_relocating(key, partition)));
+            self.env.spawn(Arc::clone(self).keep_relocating(key, partition));
         }
     }
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_commit_log::Tails;
 use ottla_commit_log::clean_shutdown::downtimes;
@@ -21,12 +21,11 @@ use ottla_config::diskless::DisklessConfig;
 use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_metadata::image::Topic;
-use ottla_peers::ClusterView;
 use ottla_store::ObjectStore;
 use ottla_vocabulary::{
-    Duration, LeaderEpoch, Map, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid,
+    Duration, Instant, LeaderEpoch, Map, Offset, PartitionIndex, Timestamp, TopicId, TopicName, TopicPartition, Uuid,
 };
-use ottla_waiting::{BoxFuture, Disks, Lock, MaybeReady, Timer, WallClock, Work, all, before, ranks};
+use ottla_waiting::{BoxFuture, Lock, MaybeReady, Timer, WallClock, Watched, Work, all, before, ranks};
 use ottla_wire::ErrorCode;
 use parking_lot::RwLock;
 
@@ -41,7 +40,6 @@ use crate::fetcher::Fetchers;
 use crate::folders::{Folders, found_folders};
 use crate::load::SavedLoads;
 use crate::moves::Moves;
-use crate::new_leaderships::NewLeaderships;
 use crate::partition::{Followers, Isolation, ListedOffset, OffsetSpec, Partition, Phase};
 use crate::producer_budget::ProducerBudget;
 use crate::relocations::Relocations;
@@ -56,8 +54,6 @@ pub struct Replicas {
     /// A consumer that may be sent to a follower has fetched from this broker since it started.
     pub has_rack_consumers: AtomicBool,
     pub(crate) env: Arc<Env>,
-    pub(crate) disks: Disks,
-    pub(crate) view: Arc<ClusterView>,
     pub(crate) directories: Directories,
     pub(crate) table: Arc<Table>,
     /// Places, opens and deletes the folders of replicas.
@@ -70,8 +66,9 @@ pub struct Replicas {
     pub relocations: Arc<Relocations>,
     pub(crate) cleaner: Arc<Cleaner>,
     pub(crate) fetchers: Fetchers,
-    pub(crate) new_leaderships: NewLeaderships,
-    topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
+    /// When this broker last began a leader epoch of a partition that has followers.
+    pub(crate) last_elected: Watched<Option<Instant>>,
+    pub(crate) topic_counts: RwLock<Map<TopicName, Arc<TrafficCounts>>>,
     /// Traffic that belongs to no existing topic: deleted topics, and requests for unknown ones.
     pub(crate) other_counts: TrafficCounts,
     /// The counters that belong to no topic.
@@ -80,8 +77,8 @@ pub struct Replicas {
     pub flushes: Arc<Timer>,
     /// The state that all partitions share to admit batches.
     pub admission: Admission,
-    /// The number of waiting produce requests. They are futures, which cannot be enumerated.
-    pub(crate) waiting_produces: Arc<AtomicUsize>,
+    /// Each waiting produce request has a clone. They are futures, which cannot be enumerated.
+    pub(crate) waiting_produces: Arc<()>,
     is_closing: AtomicBool,
     pub(crate) throttles: Throttles,
     pub(crate) moves: Moves,
@@ -103,12 +100,14 @@ impl Replicas {
     /// topics. May block on the disks.
     pub fn new(env: Env, store: Option<Arc<dyn ObjectStore>>, directories: Vec<FoundDirectory>) -> Replicas {
         let env = Arc::new(env);
-        let (disks, view) = (env.disks.clone(), Arc::clone(&env.view));
+        let Env { disks, view, .. } = &*env;
         let found = found_folders(&*env.files, &directories);
-        let downtimes = downtimes(directories.iter().flat_map(|found| &found.opened), disks.runtime().now().wall);
+        let downtimes = downtimes(directories.iter().flat_map(|found| &found.opened), env.now().wall);
         let (backlogs, tails) = (view.usage(Part::Backlog), Arc::new(Tails::new(view.usage(Part::FetchSessions))));
         let producers = ProducerBudget::new(view.usage(Part::Producers));
         let flushes = Arc::<Timer>::default();
+        let kept = directories.iter().filter(|found| found.keeps_partitions).flat_map(|found| &found.opened);
+        let past_incarnations = kept.map(|opened| opened.past_incarnations().clone()).collect();
         let directories = directories.into_iter().enumerate().map(|(place, found)| {
             let opened = found.opened.as_ref().ok().filter(|_| found.keeps_partitions);
             let trash = opened.map(|opened| Arc::new(Inventory::new(opened, view.usage(Part::Partitions))));
@@ -128,20 +127,18 @@ impl Replicas {
         let replicas = Replicas {
             has_rack_consumers: AtomicBool::new(false),
             folders: Folders::new(&env, &directories, &table, found),
-            trash: Trash::new(&env, &directories, tier.as_ref()),
+            trash: Trash::new(&env, &directories, tier.as_ref(), &past_incarnations),
             cleaner: Cleaner::new(&env, &table, Arc::clone(&relocations)),
             admission: Admission::new(view.usage(Part::Producers), env.peers.another(), disks.runtime().processors()),
-            moves: Moves::new(&view.config(), disks.runtime().now().instant),
+            moves: Moves::new(&view.config(), env.now().instant),
             downtimes,
             env,
-            disks,
-            view,
             directories,
             table,
             assignments,
             relocations,
             fetchers: Fetchers::new(),
-            new_leaderships: NewLeaderships::new(),
+            last_elected: Watched::new(ranks::PUBLISHED_STATE, None, Offset::ZERO),
             topic_counts: RwLock::default(),
             other_counts: TrafficCounts::default(),
             counts: BrokerCounts::default(),
@@ -153,7 +150,7 @@ impl Replicas {
             tier,
             courier,
         };
-        replicas.configure_throttles(&replicas.view.config());
+        replicas.configure_throttles(&replicas.env.view.config());
         for place in replicas.opened_directories() {
             replicas.directories[place].measure_use(&replicas.env);
             replicas.read_loads(place);
@@ -178,7 +175,7 @@ impl Replicas {
 
     /// Returns the longest time by which the store delays a commit: a window, an upload and a download.
     pub fn diskless_delay_max(&self) -> Duration {
-        let DisklessConfig { window, timeout, .. } = self.view.config().ottla.diskless;
+        let DisklessConfig { window, timeout, .. } = self.env.view.config().ottla.diskless;
         window + timeout * 2
     }
 
@@ -206,7 +203,7 @@ impl Replicas {
         act: impl FnOnce(&Partition) -> Result<T, ErrorCode> + Send + 'static,
     ) -> MaybeReady<Result<T, ErrorCode>> {
         match self.get(topic, index) {
-            Ok(partition) => partition.soon(&self.disks, act),
+            Ok(partition) => partition.soon(&self.env.disks, act),
             Err(code) => MaybeReady::Now(Err(code)),
         }
     }
@@ -219,18 +216,18 @@ impl Replicas {
         known: LeaderEpoch,
         spec: OffsetSpec,
     ) -> MaybeReady<Result<ListedOffset, ErrorCode>> {
-        if matches!(spec, OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp)
-            && let Some(tiered) = self.get(topic, index).ok().and_then(|partition| Tiered::of(&partition))
-        {
-            return MaybeReady::Later(Box::pin(tiered.search(isolation, known, spec)));
-        }
         let partition = match self.get(topic, index) {
             Ok(partition) => partition,
             Err(code) => return MaybeReady::Now(Err(code)),
         };
+        if matches!(spec, OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp)
+            && let Some(tiered) = Tiered::of(&partition)
+        {
+            return MaybeReady::Later(Box::pin(tiered.search(isolation, known, spec)));
+        }
         match partition.published_offset(isolation, known, spec) {
             Some(found) => MaybeReady::Now(Ok(found)),
-            None => partition.search(&self.disks, isolation, known, spec),
+            None => partition.search(&self.env.disks, isolation, known, spec),
         }
     }
 
@@ -252,7 +249,7 @@ impl Replicas {
         let partitions = self.table.of_directory(place);
         let (mut left, mut silences) = (partitions.len(), 0);
         for partition in &partitions {
-            while before(self.disks.sleep(SILENCE_MAX), partition.opened()).await.is_none() {
+            while before(self.env.disks.sleep(SILENCE_MAX), partition.opened()).await.is_none() {
                 // A disk that opened another log meanwhile is slow, not hanging.
                 let opening = partitions.iter().filter(|one| one.status().phase == Phase::Opening).count();
                 silences = if opening == left { silences + 1 } else { 0 };
@@ -273,7 +270,7 @@ impl Replicas {
         for place in self.opened_directories().filter(|place| self.directories[*place].keeps_partitions) {
             let (folders, trash) = (Arc::clone(&self.folders), Arc::clone(&self.trash));
             let load = move || trash.load(place, folders.set_strays_aside(place));
-            self.disks.queue(self.directories[place].disk, Work::Arrange, load);
+            self.env.disks.queue(self.directories[place].disk, Work::Arrange, load);
         }
     }
 
@@ -283,11 +280,6 @@ impl Replicas {
             return Arc::clone(counts);
         }
         Arc::clone(self.topic_counts.write().entry(topic.clone()).or_default())
-    }
-
-    /// Returns the traffic counters of all topics that have any.
-    pub(crate) fn topic_counts(&self) -> Vec<(TopicName, Arc<TrafficCounts>)> {
-        self.topic_counts.read().iter().map(|(topic, counts)| (topic.clone(), Arc::clone(counts))).collect()
     }
 
     /// Applies a partition's state from the image, and returns the partition if it has a replica here. Deletes a
@@ -323,7 +315,7 @@ impl Replicas {
             if let Ok(partition) = known {
                 tracing::info!(partition = %partition.name, "deleting a replica that was reassigned to another broker");
                 // Requests that wait are told that another broker leads.
-                partition.describe(&self.disks, described);
+                partition.describe(&self.env.disks, described);
                 self.delete(topic.id, index);
             }
             return None;
@@ -332,7 +324,7 @@ impl Replicas {
             return None;
         }
         if let Ok(partition) = known {
-            partition.describe(&self.disks, described);
+            partition.describe(&self.env.disks, described);
             return Some(partition);
         }
         let name = TopicPartition::new(topic.name.clone(), index);
@@ -341,7 +333,7 @@ impl Replicas {
         let id = directory.id;
         let settings = settings::of_topic(config, image, &topic.name);
         let counts = self.counts_of(&topic.name);
-        let followers = Followers::new(self.env.node_id(), described.clone(), self.disks.runtime().now().instant);
+        let followers = Followers::new(self.env.node_id(), described.clone(), self.env.now().instant);
         let remote = self.tier.as_ref().map(|tier| Remote::new(tier, topic.id, index, None));
         let partition = Arc::new(Partition::new(name, directory, settings, counts, followers, remote));
         partition.join_agenda(topic.id);
@@ -364,7 +356,8 @@ impl Replicas {
     }
 
     fn configure_throttles(&self, config: &BrokerConfig) {
-        self.throttles.configure(config);
+        self.throttles.leader.set_rate(config.replication.leader_rate_max);
+        self.throttles.follower.set_rate(config.replication.follower_rate_max);
         self.relocations.throttle.set_rate(config.replication.relocation_rate_max);
     }
 
@@ -373,7 +366,7 @@ impl Replicas {
         let settings = settings::of_topic(config, image, &topic.name);
         for index in topic.partitions.keys() {
             if let Ok(partition) = self.get(topic.id, *index) {
-                partition.set_settings(&self.disks, settings.clone());
+                partition.set_settings(&self.env.disks, settings.clone());
                 self.route(config, image, topic.id, &partition);
             }
         }
@@ -394,10 +387,10 @@ impl Replicas {
         if to.health.failure().is_some() {
             return Err(ErrorCode::KafkaStorageError);
         }
-        if to.is_cordoned(&self.view.config()) {
+        if to.is_cordoned(&self.env.view.config()) {
             return Err(ErrorCode::InvalidReplicaAssignment);
         }
-        let image = self.view.image();
+        let image = self.env.view.image();
         let topic = image.topics.by_text(name.topic.as_str()).filter(|topic| topic.partition(name.partition).is_some());
         let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let Ok(partition) = self.get(topic.id, name.partition) else {

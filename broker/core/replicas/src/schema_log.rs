@@ -92,9 +92,9 @@ impl Replicas {
         let round = self.request_round();
         let outcome = |rounds: &mut Rounds, _| (round <= rounds.ended).then(|| rounds.failure.clone());
         let ended =
-            before(self.disks.sleep(WAIT_MAX), self.admission.schema_log.rounds.until(Offset::ZERO, outcome)).await;
+            before(self.env.disks.sleep(WAIT_MAX), self.admission.schema_log.rounds.until(Offset::ZERO, outcome)).await;
         let Some(why) = ended.unwrap_or_else(|| Some("it is still being read".to_owned())) else { return Ok(()) };
-        Err(format!("the topic {} cannot be read: {why}", self.view.config().ottla.schemas.topic))
+        Err(format!("the topic {} cannot be read: {why}", self.env.view.config().ottla.schemas.topic))
     }
 
     /// Returns the number of a round that has not begun yet, and makes sure that it will run.
@@ -105,13 +105,13 @@ impl Replicas {
             (rounds.wanted, was_idle)
         });
         if was_idle {
-            self.disks.runtime().spawn(Box::pin(Arc::clone(self).run_rounds()));
+            self.env.spawn(Arc::clone(self).run_rounds());
         }
         round
     }
 
     async fn run_rounds(self: Arc<Self>) {
-        let (runtime, rounds) = (self.disks.runtime(), &self.admission.schema_log.rounds);
+        let (runtime, rounds) = (self.env.disks.runtime(), &self.admission.schema_log.rounds);
         loop {
             if let Some(begin) = rounds.read(|rounds| rounds.last_begin) {
                 runtime.sleep_until(begin + ROUND_INTERVAL).await;
@@ -121,7 +121,7 @@ impl Replicas {
                 (rounds.begun, rounds.last_begin) = (rounds.begun + 1, Some(now));
                 (rounds.position, rounds.failure.clone())
             });
-            let topic = self.view.config().ottla.schemas.topic.clone();
+            let topic = self.env.view.config().ottla.schemas.topic.clone();
             let failure = self.read_to_end(&topic, position, now).await.err();
             if let Some(failure) = failure.as_ref().filter(|_| failure != earlier_failure) {
                 tracing::warn!(%topic, "cannot read the schema registry's topic: {failure}");
@@ -141,7 +141,7 @@ impl Replicas {
     async fn read_to_end(&self, topic: &str, position: Option<Position>, now: Instant) -> Result<(), String> {
         let log = &self.admission.schema_log;
         let missing = "it does not exist; start a schema registry on this cluster, or set ottla.schema.topic";
-        let topic = self.view.image().topics.by_text(topic).ok_or(missing)?.id;
+        let topic = self.env.view.image().topics.by_text(topic).ok_or(missing)?.id;
         let leader = Leader::find(self, &log.peers, topic, PARTITION).ok_or("it has no leader")?;
         let (start, end) = leader.offsets().await?;
         let is_valid = |position: &Position| {
@@ -167,7 +167,7 @@ impl Replicas {
                 continue;
             }
             known = removals;
-            let replayed = self.disks.later(METADATA_DISK, Work::Load, move || replay(chunk, next, &into)).await;
+            let replayed = self.env.disks.later(METADATA_DISK, Work::Load, move || replay(chunk, next, &into)).await;
             next = match replayed {
                 Ok(reached) if next < reached => reached,
                 Ok(_) => return Err(format!("its leader returned no records at offset {next}")),

@@ -55,7 +55,7 @@ pub fn close(partition: &Partition) -> Option<Log> {
 }
 
 /// Makes a closed partition look as if its log had failed to open.
-pub fn refuse(partition: &Partition) {
+pub fn fail_to_open(partition: &Partition) {
     partition.enter(Phase::Refused);
 }
 

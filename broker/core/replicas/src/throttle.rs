@@ -4,7 +4,6 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_config::BrokerConfig;
 use ottla_vocabulary::{Duration, Instant};
 use ottla_waiting::{Lock, ranks};
 
@@ -39,25 +38,16 @@ pub(crate) struct Throttle {
 }
 
 /// The bytes copied in excess of the rate, as of some time.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Debt {
     bytes: u64,
     at: Instant,
 }
 
-impl Throttles {
-    /// Applies the configured rates.
-    pub(crate) fn configure(&self, config: &BrokerConfig) {
-        let replication = &config.replication;
-        self.leader.set_rate(replication.leader_rate_max);
-        self.follower.set_rate(replication.follower_rate_max);
-    }
-}
-
 impl Default for Throttle {
     fn default() -> Throttle {
-        let debt = Debt { bytes: 0, at: Instant::from_millis(0) };
-        Throttle { rate: AtomicU64::new(u64::MAX), bytes: AtomicU64::new(0), debt: Lock::new(ranks::TABLE, debt) }
+        let debt = Lock::new(ranks::TABLE, Debt::default());
+        Throttle { rate: AtomicU64::new(u64::MAX), bytes: AtomicU64::new(0), debt }
     }
 }
 

@@ -33,8 +33,8 @@ use ottla_config::broker::tiered::TieredConfig;
 use ottla_peers::PeerError;
 use ottla_store::{ObjectStore, StoreError};
 use ottla_tiering::{Catalog, Folder, Index, Lineage, Segment};
-use ottla_vocabulary::{Duration, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
-use ottla_waiting::{Disk, Timer, Work, before};
+use ottla_vocabulary::{Duration, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
+use ottla_waiting::{Disk, Timer, Usage, Work, before};
 use parking_lot::Mutex;
 
 pub(crate) use self::budget::Budget;
@@ -65,7 +65,7 @@ pub(crate) struct Tier {
     budget: Budget,
     cache: Mutex<Cache>,
     /// The size of the chunks that are in memory because their disks were full.
-    memory_bytes: Arc<AtomicU64>,
+    in_memory: Arc<Usage>,
     /// The tiered topics of this process, each with a metadata offset at which it existed.
     topics: Mutex<BTreeMap<TopicId, (TopicName, Offset)>>,
     /// The expiries that are not in the store yet.
@@ -175,7 +175,7 @@ impl Tier {
             env: Arc::clone(env),
             cache: Mutex::new(Cache::new(config.store.cache_bytes, &budget)),
             budget,
-            memory_bytes: Arc::default(),
+            in_memory: Arc::default(),
             topics: Mutex::default(),
             expiries: Mutex::default(),
             is_storing_expiries: AtomicBool::new(false),
@@ -193,16 +193,12 @@ impl Tier {
     /// Starts the sweep and the turns of the partitions. `is_purged` returns whether a client has purged a topic.
     pub(crate) fn start(self: &Arc<Self>, table: Arc<Table>, is_purged: IsPurged) {
         let interval = self.config(|config| config.interval);
-        self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_sweeping(is_purged, interval)));
-        self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_queueing(table, interval)));
+        self.env.spawn(Arc::clone(self).keep_sweeping(is_purged, interval));
+        self.env.spawn(Arc::clone(self).keep_queueing(table, interval));
     }
 
     fn config<T>(&self, read: impl FnOnce(&TieredConfig) -> T) -> T {
         read(self.env.view.config().tiered.as_ref().expect("only a restart disables tiered storage"))
-    }
-
-    fn now(&self) -> Now {
-        self.env.now()
     }
 
     /// Returns how many chunks all turns together may have in memory.
@@ -231,28 +227,28 @@ impl Tier {
         }
         self.overdue.lock().push((disk, work));
         let this = Arc::clone(self);
-        self.env.disks.runtime().spawn(Box::pin(async move {
+        self.env.spawn(async move {
             drop(job.await);
             let mut overdue = this.overdue.lock();
             if let Some(place) = overdue.iter().position(|one| *one == (disk, work)) {
                 overdue.swap_remove(place);
             }
-        }));
+        });
         Err(Failure::Hanging)
     }
 
     /// Waits until a throttle admits a transfer. The rate may change meanwhile.
     async fn pace(&self, throttle: &Throttle, waits: &Timer, rate: fn(&TieredConfig) -> u64, bytes: u32) {
-        let began = self.now().instant;
+        let began = self.env.now().instant;
         loop {
             throttle.set_rate(self.config(rate));
-            match throttle.pause(self.now().instant) {
+            match throttle.pause(self.env.now().instant) {
                 Some(pause) => self.env.disks.sleep(pause.min(RETRY)).await,
                 None => break,
             }
         }
-        throttle.on_copied(bytes.into(), self.now().instant);
-        waits.record(began, self.now().instant);
+        throttle.on_copied(bytes.into(), self.env.now().instant);
+        waits.record(began, self.env.now().instant);
     }
 }
 
@@ -332,11 +328,8 @@ impl Remote {
 impl Tiered {
     pub(crate) fn of(partition: &Arc<Partition>) -> Option<Tiered> {
         let remote = Arc::clone(partition.remote.as_ref()?);
-        partition.uses_tiering().then(|| Tiered {
-            partition: Arc::clone(partition),
-            tier: Arc::clone(&remote.tier),
-            remote,
-        })
+        let tier = Arc::clone(&remote.tier);
+        partition.uses_tiering().then(|| Tiered { partition: Arc::clone(partition), remote, tier })
     }
 
     /// Runs background work on a thread of the partition's disk.
@@ -355,6 +348,14 @@ impl Tiered {
         self.tier.on_disk(self.partition.disk(), Work::Upkeep, job).await
     }
 
+    /// Runs [`Tiered::with_log`] as background work.
+    async fn on_log<T: Send + 'static>(
+        &self,
+        act: impl FnOnce(&Tiered, &mut Log) -> Result<T, Failure> + Send + 'static,
+    ) -> Result<T, Failure> {
+        self.on_disk(|this| this.with_log(|log| act(this, log))).await
+    }
+
     /// Runs a function on the log, which may move its start. Blocks on the disk.
     fn with_log<T>(&self, act: impl FnOnce(&mut Log) -> Result<T, Failure>) -> Result<T, Failure> {
         self.partition.trim(act).ok_or(Failure::Outdated)?
@@ -363,11 +364,8 @@ impl Tiered {
     /// Checks that this replica still leads in an epoch, so that its log was not truncated since.
     fn check_leads(&self, epoch: LeaderEpoch) -> Result<(), Failure> {
         let role = self.partition.status().role;
-        if role.is_leader && role.epoch == epoch && !self.partition.is_closed() {
-            Ok(())
-        } else {
-            Err(Failure::Outdated)
-        }
+        let leads = role.is_leader && role.epoch == epoch && !self.partition.is_closed();
+        if leads { Ok(()) } else { Err(Failure::Outdated) }
     }
 
     fn report(&self, attempted: &str, failure: &Failure) {

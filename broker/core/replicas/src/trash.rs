@@ -25,6 +25,7 @@ use ottla_commit_log::past_incarnations::PastIncarnations;
 use ottla_commit_log::{FileError, Files, LogDirectory};
 use ottla_vocabulary::{Duration, PartitionIndex, TopicId};
 use ottla_waiting::{Charge, Lock, Usage, ranks};
+use ottla_wire::describe_log_dirs_response::TrashedTopic;
 use parking_lot::Mutex;
 
 pub(crate) use self::admit::ClosedReplica;
@@ -66,7 +67,7 @@ struct Bin {
     inventory: Arc<Inventory>,
     readers: Readers,
     /// The earlier processes, as each directory with a bin has recorded them.
-    past_incarnations: Vec<PastIncarnations>,
+    past_incarnations: Arc<[PastIncarnations]>,
     /// Set once the log has said that the volume is too full for a trash.
     has_warned: AtomicBool,
 }
@@ -76,7 +77,6 @@ struct Bin {
 pub struct Inventory {
     files: Arc<dyn Files>,
     path: PathBuf,
-    past_incarnations: PastIncarnations,
     /// All topics, also those whose notes are unread. A new one has its note here until that is stored.
     index: Mutex<BTreeMap<TopicId, Option<Note>>>,
     /// The topics whose offsets each coordinator has yet to save.
@@ -126,15 +126,20 @@ struct KeptReplica {
 }
 
 impl Trash {
-    pub(crate) fn new(env: &Arc<Env>, directories: &Directories, tier: Option<&Arc<Tier>>) -> Arc<Trash> {
-        let with_trash = || directories.iter().filter_map(|directory| Some((directory, directory.trash.as_ref()?)));
-        let bins = with_trash().map(|(directory, inventory)| Bin {
+    pub(crate) fn new(
+        env: &Arc<Env>,
+        directories: &Directories,
+        tier: Option<&Arc<Tier>>,
+        past: &Arc<[PastIncarnations]>,
+    ) -> Arc<Trash> {
+        let with_trash = directories.iter().filter_map(|directory| Some((directory, directory.trash.as_ref()?)));
+        let bins = with_trash.map(|(directory, inventory)| Bin {
             env: Arc::clone(env),
             tier: tier.cloned(),
             directory: Arc::clone(directory),
             inventory: Arc::clone(inventory),
             readers: Readers::new(),
-            past_incarnations: with_trash().map(|(_, other)| other.past_incarnations.clone()).collect(),
+            past_incarnations: Arc::clone(past),
             has_warned: AtomicBool::new(false),
         });
         Arc::new(Trash {
@@ -144,6 +149,13 @@ impl Trash {
             bins: bins.map(Arc::new).collect(),
             is_announcing: AtomicBool::new(false),
         })
+    }
+
+    /// Stores the expiries that were noted for deleted topics.
+    pub(crate) fn store_expiries(&self) {
+        if let Some(tier) = &self.tier {
+            tier.store_expiries();
+        }
     }
 
     fn bin(&self, place: usize) -> Option<&Arc<Bin>> {
@@ -187,7 +199,6 @@ impl Inventory {
         Inventory {
             files: Arc::clone(directory.files()),
             path: directory.path().to_owned(),
-            past_incarnations: directory.past_incarnations().clone(),
             index: Mutex::new(ids.map(|id| (id, None)).collect()),
             unsaved: Mutex::default(),
             tombstones: Mutex::new(Tombstones::new(usage.charge(0))),
@@ -323,19 +334,9 @@ impl Contents {
 
 impl KeptTopic {
     fn new(note: Note) -> KeptTopic {
-        let (deleted_at_ms, expires_at_ms, pinned_until_ms, is_stray) = {
-            let noted = note.read();
-            (noted.deleted_at_ms, noted.expires_at_ms, noted.pinned_until_ms, noted.partition_count < 0)
-        };
-        KeptTopic {
-            note,
-            deleted_at_ms,
-            expires_at_ms,
-            pinned_until_ms,
-            is_stray,
-            is_unsynced: false,
-            replicas: Vec::new(),
-        }
+        let TrashedTopic { deleted_at_ms, expires_at_ms, pinned_until_ms, partition_count, .. } = note.read();
+        let (is_stray, replicas) = (partition_count < 0, Vec::new());
+        KeptTopic { note, deleted_at_ms, expires_at_ms, pinned_until_ms, is_stray, is_unsynced: false, replicas }
     }
 
     /// Returns whether the topic has stray folders. They may be the last copy, so they stay listed until they are erased.

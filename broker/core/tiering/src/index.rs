@@ -4,7 +4,8 @@
 //! any, the state and a CRC-32C follow.
 
 use ottla_commit_log::AbortedTransaction;
-use ottla_commit_log::offload::{Offloaded, crc};
+use ottla_commit_log::offload::Offloaded;
+use ottla_records::crc::crc32c;
 use ottla_vocabulary::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 use crate::plugin::Source;
@@ -45,7 +46,7 @@ pub struct Chunk {
 impl Chunk {
     /// Returns whether an object has the chunk's size and checksum.
     pub fn matches(&self, bytes: &[u8]) -> bool {
-        bytes.len() == self.bytes as usize && crc(bytes) == self.crc
+        bytes.len() == self.bytes as usize && crc32c(bytes) == self.crc
     }
 }
 
@@ -84,13 +85,13 @@ impl Index {
             .collect();
         bytes.extend(source);
         bytes.extend(self.state.render());
-        bytes.extend(crc(&bytes).to_be_bytes());
+        bytes.extend(crc32c(&bytes).to_be_bytes());
         bytes
     }
 
     /// Decodes an index, unless it is corrupt or of a later version.
     pub fn parse(bytes: &[u8]) -> Option<Index> {
-        let (mut rest, _) = bytes.split_last_chunk().filter(|(bytes, sum)| crc(bytes).to_be_bytes() == **sum)?;
+        let (mut rest, _) = bytes.split_last_chunk().filter(|(bytes, sum)| crc32c(bytes).to_be_bytes() == **sum)?;
         let mut row = || -> Option<[i64; 4]> {
             let (numbers, _) = rest.split_off(..32)?.as_chunks();
             Some(std::array::from_fn(|place| i64::from_be_bytes(numbers[place])))

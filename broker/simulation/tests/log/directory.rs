@@ -149,7 +149,7 @@ fn a_slow_checkpoint_does_not_bring_back_a_recovery_point_that_was_lowered() {
     let slow = directory.begin_checkpoint(Checkpoint::All);
     let positions = log.positions();
     log.lower_recovery_point(Offset(5)).unwrap();
-    directory.lower_recovery_points([(&flights(0), &mut log)]).unwrap();
+    directory.recovery_points().lower(&flights(0), &mut log).unwrap();
     log.truncate_to(Offset(5), Now::default()).unwrap();
     slow.run([(&flights(0), positions)]).unwrap();
     assert_eq!(checkpointed(&disk, RECOVERY_POINTS), [(0, 5)]);

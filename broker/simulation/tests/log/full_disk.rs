@@ -59,7 +59,7 @@ fn retention_frees_a_disk_that_has_no_room_to_rebuild_an_index() {
     let mut log = restarted(&disk);
     let used = disk.used();
     disk.set_capacity(Some(used + 600));
-    assert_eq!(log.decide_retention(Some(Timestamp(1199))).unwrap().segments, 0);
-    assert_eq!(log.decide_retention(Some(Timestamp(1200))).unwrap().segments, 1);
+    assert_eq!(log.decide_retention(Some(Timestamp(1199))).unwrap(), 0);
+    assert_eq!(log.decide_retention(Some(Timestamp(1200))).unwrap(), 1);
     assert_eq!(disk.used(), used);
 }

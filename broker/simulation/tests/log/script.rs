@@ -241,7 +241,7 @@ impl World {
         if machine.log.lower_recovery_point(offset).is_err() {
             return;
         }
-        if machine.directory.lower_recovery_points([(&partition(), &mut machine.log)]).is_err() {
+        if machine.directory.recovery_points().lower(&partition(), &mut machine.log).is_err() {
             return;
         }
         model.truncating(offset);
@@ -259,7 +259,7 @@ impl World {
         if machine.log.lower_recovery_point(Offset(0)).is_err() {
             return;
         }
-        if machine.directory.lower_recovery_points([(&partition(), &mut machine.log)]).is_err() {
+        if machine.directory.recovery_points().lower(&partition(), &mut machine.log).is_err() {
             return;
         }
         model.alternatives.push(model.batches.clone());

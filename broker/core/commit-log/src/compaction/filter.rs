@@ -53,12 +53,12 @@ pub(super) struct LastBatches {
 
 /// The state of a pass that the rules need.
 pub(super) struct Filter {
-    map: OffsetMap,
+    pub(super) map: OffsetMap,
     unpacker: Unpacker,
     /// The offsets whose records are in the map.
-    mapped: Range<Offset>,
+    pub(super) mapped: Range<Offset>,
     /// The end of the compactable part of the log.
-    limit: Offset,
+    pub(super) limit: Offset,
     /// The position in the map of each segment's first mapped batch.
     places: BTreeMap<Offset, u32>,
     /// The position in the map of the next mapped batch to filter.
@@ -132,22 +132,6 @@ impl Filter {
             stays: Vec::new(),
             is_tombstone: Vec::new(),
         }
-    }
-
-    pub(super) fn limit(&self) -> Offset {
-        self.limit
-    }
-
-    pub(super) fn mapped_end(&self) -> Offset {
-        self.mapped.end
-    }
-
-    pub(super) fn is_map_full(&self) -> bool {
-        self.map.is_full()
-    }
-
-    pub(super) fn map_utilization(&self) -> f64 {
-        self.map.utilization()
     }
 
     pub(super) fn memory_bytes(&self) -> usize {

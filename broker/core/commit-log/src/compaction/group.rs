@@ -23,6 +23,7 @@ const SEGMENTS_MAX: usize = 128;
 const INDEX_ENTRY_BYTES: u64 = 12;
 
 /// A group that is being filtered.
+#[derive(Default)]
 pub(super) struct Group {
     /// From the base offset of its first segment to that of the segment after it.
     pub(super) offsets: Range<Offset>,
@@ -61,15 +62,8 @@ impl Log {
             unread.push_back(segment.base());
             reached = next;
         }
-        (!unread.is_empty()).then(|| Group {
-            offsets: start..reached,
-            is_changed: 1 < unread.len(),
-            unread,
-            unchanged_to: 0,
-            aborted: Vec::new(),
-            output: None,
-            is_sealed: false,
-        })
+        let is_changed = 1 < unread.len();
+        (!unread.is_empty()).then(|| Group { offsets: start..reached, is_changed, unread, ..Group::default() })
     }
 }
 

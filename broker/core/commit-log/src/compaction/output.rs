@@ -98,7 +98,7 @@ impl Output {
         }
         self.log.write_at(u64::from(self.size) - self.buffer.len() as u64, &[IoSlice::new(&self.buffer)])?;
         self.buffer.clear();
-        if self.offset_index.0.is_buffer_full() {
+        if self.offset_index.0.entries.is_buffer_full() {
             self.write_indexes()?;
         }
         // A gigabyte of dirty pages would make the kernel throttle the producers of other partitions.
@@ -110,7 +110,7 @@ impl Output {
     }
 
     fn write_indexes(&mut self) -> Result<(), FileError> {
-        self.offset_index.0.write_out(&*self.offset_index.1)?;
-        self.time_index.0.write_out(&*self.time_index.1)
+        self.offset_index.0.entries.write_out(&*self.offset_index.1)?;
+        self.time_index.0.entries.write_out(&*self.time_index.1)
     }
 }

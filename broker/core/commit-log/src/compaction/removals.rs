@@ -3,12 +3,12 @@
 //! The file is durable before the change that it describes, so it may claim too much but never too little.
 //! [`super::copying`] draws the conclusions on a follower.
 
+use ottla_records::crc::crc32c;
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
 
 use crate::files::{Durability, FileError, read_whole, replace_whole};
 use crate::layout::REMOVALS;
 use crate::log::Log;
-use crate::offload::crc;
 
 /// The file has one short line.
 const BYTES_MAX: u64 = 4 << 10;
@@ -57,7 +57,7 @@ impl Compacted {
     fn render(self) -> String {
         let deadline = self.deadline.unwrap_or(Timestamp::NONE).0;
         let line = format!("{} {} {} {} {deadline}", self.removals.end, self.removals.stamp, self.end, self.epoch);
-        format!("{line} {}\n", crc(line.as_bytes()))
+        format!("{line} {}\n", crc32c(line.as_bytes()))
     }
 
     fn parse(bytes: &[u8]) -> Option<Compacted> {

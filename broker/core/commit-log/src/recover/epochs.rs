@@ -19,13 +19,6 @@ impl Log {
         Ok(true)
     }
 
-    /// Rebuilds the leader epochs from the batches after their file was lost.
-    pub(super) fn find_epochs(&mut self) -> Result<(), FileError> {
-        let (start, end) = (self.log_start, self.log_end);
-        self.epochs = self.epochs_within(start, end)?;
-        Ok(())
-    }
-
     /// Restores the epochs before the first known one, and returns whether there were any. After a power failure, the
     /// epoch file may reflect a newer log start than the checkpoint does.
     pub(super) fn find_first_epochs(&mut self) -> Result<bool, FileError> {
@@ -45,7 +38,7 @@ impl Log {
     }
 
     /// Scans the batches between these offsets for their epochs.
-    fn epochs_within(&mut self, start: Offset, end: Offset) -> Result<EpochHistory, FileError> {
+    pub(super) fn epochs_within(&mut self, start: Offset, end: Offset) -> Result<EpochHistory, FileError> {
         let (mut epochs, mut is_first) = (EpochHistory::default(), true);
         for index in self.segment_of(start)..self.segments.len() {
             let (place, segment) = self.segment(index);

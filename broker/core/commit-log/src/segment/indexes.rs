@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ottla_vocabulary::Timestamp;
 
 use super::{BatchSummary, Place, Segment};
-use crate::files::{Descriptor, FileError, LogFile};
+use crate::files::{FileError, LogFile, open_existing};
 use crate::layout::{OFFSET_INDEX, REBUILDING, TIME_INDEX, segment_path, staged_path};
 use crate::offset_index::{OffsetIndex, OffsetPosition};
 use crate::time_index::{TimeIndex, TimestampOffset};
@@ -26,7 +26,8 @@ pub(super) struct Indexes {
 impl Indexes {
     /// Returns whether the files exist and have all entries, so that the indexes can be loaded again without a rebuild.
     pub(super) fn are_written(&self) -> bool {
-        self.offset_file_exists && self.time_file_exists && !self.offset.has_waiting() && !self.time.has_waiting()
+        let has_waiting = self.offset.entries.has_waiting() || self.time.entries.has_waiting();
+        self.offset_file_exists && self.time_file_exists && !has_waiting
     }
 }
 
@@ -106,7 +107,7 @@ impl Segment {
 
     pub(super) fn make_index_room(&mut self, place: Place<'_>) -> Result<(), FileError> {
         let indexes = self.load_indexes(place)?;
-        if indexes.offset.is_buffer_full() || indexes.time.is_buffer_full() {
+        if indexes.offset.entries.is_buffer_full() || indexes.time.entries.is_buffer_full() {
             self.write_indexes(place)
         } else {
             Ok(())
@@ -134,8 +135,8 @@ impl Segment {
             indexes.time_file = place.files.create(&segment_path(place.folder, base, TIME_INDEX))?;
             indexes.time_file_exists = true;
         }
-        indexes.offset.write_out(&*indexes.offset_file)?;
-        indexes.time.write_out(&*indexes.time_file)
+        indexes.offset.entries.write_out(&*indexes.offset_file)?;
+        indexes.time.entries.write_out(&*indexes.time_file)
     }
 
     /// Frees the space of a sealed segment's indexes. Their next use rebuilds them.
@@ -214,20 +215,9 @@ impl Segment {
         Ok(())
     }
 
-    /// Opens the index files with these suffixes for syncing. Skips files that do not exist.
-    pub(crate) fn index_descriptors(
-        &mut self,
-        place: Place<'_>,
-        suffixes: &[&str],
-    ) -> Result<Vec<Arc<dyn Descriptor>>, FileError> {
-        let mut descriptors = Vec::new();
-        for suffix in suffixes {
-            match place.files.file(&segment_path(place.folder, self.base, suffix)).descriptor() {
-                Ok(descriptor) => descriptors.push(descriptor),
-                Err(error) if error.is_not_found() => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(descriptors)
+    /// Syncs the index files with these suffixes. Skips files that do not exist.
+    pub(crate) fn sync_indexes(&self, place: Place<'_>, suffixes: &[&str]) -> Result<(), FileError> {
+        let paths = suffixes.iter().map(|suffix| segment_path(place.folder, self.base, suffix));
+        open_existing(place.files, paths)?.iter().try_for_each(|descriptor| descriptor.sync())
     }
 }

@@ -24,8 +24,8 @@ impl Segment {
         let (size, indexes) = (self.size, self.load_indexes(place)?);
         Ok([
             size,
-            indexes.offset.count() * offset_index::ENTRY_BYTES as u32,
-            indexes.time.count() * time_index::ENTRY_BYTES as u32,
+            indexes.offset.entries.count() * offset_index::ENTRY_BYTES as u32,
+            indexes.time.entries.count() * time_index::ENTRY_BYTES as u32,
             aborted.map_or(0, |metadata| transaction_index::whole(metadata.length) as u32),
         ])
     }

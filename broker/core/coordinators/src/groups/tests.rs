@@ -267,7 +267,7 @@ fn a_log_that_was_refused_at_first_gets_its_coordinator_once_it_is_open() {
     let folder = tempfile::tempdir().unwrap();
     let world = World::new(folder.path());
     let log = testing::close(&world.partition).unwrap();
-    testing::refuse(&world.partition);
+    testing::fail_to_open(&world.partition);
     world.lead();
     assert_eq!(world.names(), Err(ErrorCode::NotCoordinator));
     testing::reopen(&world.partition, log);

@@ -36,7 +36,7 @@ pub(crate) fn park(attempt: &Attempt<'_>) -> Produced {
     let (replicas, partition) = (Arc::clone(attempt.replicas), Arc::clone(attempt.partition));
     let usage = &attempt.replicas.admission.parked;
     let charge = usage.charge(attempt.batch.len() as u64 + OVERHEAD_BYTES);
-    let is_full = BYTES_MAX.min(replicas.view.usage(Part::Backlog).budget()) < usage.bytes();
+    let is_full = BYTES_MAX.min(replicas.env.view.usage(Part::Backlog).budget()) < usage.bytes();
     let mut parked = Parked { replicas, partition, loss: Some("its connection was closed") };
     if is_full {
         return Produced::now(Err(parked.lose("too many bytes are waiting", Reason::BacklogFull)));
@@ -55,11 +55,11 @@ impl Parked {
         options: &ProduceOptions,
         deadline: Instant,
     ) -> Result<Written, NotWritten> {
-        let released = before(self.replicas.disks.runtime().sleep_until(deadline), self.partition.released()).await;
+        let released = before(self.replicas.env.disks.runtime().sleep_until(deadline), self.partition.released()).await;
         released
             .ok_or_else(|| self.lose("`ottla migrate release` did not follow in time", Reason::TimedOut))?
             .map_err(|_| self.lose("this broker no longer leads the partition", Reason::NotLeader))?;
-        let (met, now) = (Met { release: true, ..Met::default() }, self.replicas.disks.runtime().now());
+        let (met, now) = (Met { release: true, ..Met::default() }, self.replicas.env.now());
         let outcome = self.replicas.submit(Arc::clone(&self.partition), batch, options, met, now).outcome().await;
         self.loss = outcome.as_ref().err().map(|refused| refused.code.name());
         outcome
@@ -76,7 +76,7 @@ impl Drop for Parked {
         let Some(why) = self.loss else { return };
         self.replicas.counts.add(BrokerCount::DroppedHeldBatches, 1);
         let partition = &self.partition.name;
-        self.replicas.admission.log.write(self.replicas.disks.runtime().now().instant, |omitted_before| {
+        self.replicas.admission.log.write(self.replicas.env.now().instant, |omitted_before| {
             tracing::warn!(%partition, omitted_before, "dropped a batch with acks=0 that waited for a migration: {why}");
         });
     }

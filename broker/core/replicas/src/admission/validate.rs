@@ -1,6 +1,6 @@
 //! The checks of a batch that need no log, and therefore run before its lock is taken.
 
-use ottla_commit_log::{NewBatch, Origin};
+use ottla_commit_log::Origin;
 use ottla_config::memory::{LIMIT, Part};
 use ottla_records::compression::memory::{QUICK_BYTES_MAX, USUAL_BYTES_MAX};
 use ottla_records::validate::Problem;
@@ -31,12 +31,6 @@ pub(super) struct Validated<'a> {
     conversion_began: Option<Instant>,
 }
 
-impl Validated<'_> {
-    pub(super) fn new_batch(&self) -> NewBatch<'_> {
-        NewBatch { header: self.batch.header, records: &self.batch.records }
-    }
-}
-
 impl<'a> Attempt<'a> {
     pub(super) fn validate(&self) -> Result<Validated<'a>, Obstacle> {
         let Attempt { replicas, partition, batch, options, met, .. } = *self;
@@ -54,7 +48,7 @@ impl<'a> Attempt<'a> {
             (Some(target), Some(header)) => origin == Origin::Client && header.attributes.codec() != Ok(target.codec),
             _ => false,
         };
-        let conversion_began = is_converted.then(|| replicas.disks.runtime().now().instant);
+        let conversion_began = is_converted.then(|| replicas.env.now().instant);
 
         let mut decompressor = replicas.admission.decompressors.take();
         decompressor.set_cutoff(if met.decompressor { u64::MAX } else { QUICK_BYTES_MAX });
@@ -71,7 +65,7 @@ impl<'a> Attempt<'a> {
     /// Refuses a batch that could be neither validated nor compacted within the memory limit.
     fn check_memory(&self) -> Result<(), NotWritten> {
         let Ok(view) = BatchView::parse(self.batch) else { return Ok(()) };
-        let usage = self.replicas.view.usage(Part::Decompression);
+        let usage = self.replicas.env.view.usage(Part::Decompression);
         let bytes = view.cost().memory_bytes.max(KEY_BYTES * view.header().records_count.max(0) as u64);
         let bytes_max = usage.budget().saturating_mul(2).max(USUAL_BYTES_MAX);
         if bytes <= bytes_max {
@@ -134,9 +128,8 @@ impl<'a> Attempt<'a> {
             partition.counts.add(TopicCount::Conversions, validated.batch.header.records_count as u64);
             // Kafka counts the batch that it reads and the one that it writes. Our conversion decompresses twice.
             let bytes = (read_bytes + HEADER_BYTES as u64).max(2 * batch.len() as u64);
-            replicas
-                .counts
-                .on_codec_used(bytes, replicas.disks.runtime().now().instant.since(began).as_micros() as u64);
+            let time = replicas.env.now().instant.since(began);
+            replicas.counts.on_codec_used(bytes, time.as_micros() as u64);
         } else if 0 < validated.decompressed_bytes {
             replicas.counts.on_codec_used(read_bytes, 0);
         }

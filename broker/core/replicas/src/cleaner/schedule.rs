@@ -13,7 +13,7 @@ use crate::partition::Partition;
 const WAIT_MAX: Duration = Duration::from_secs(10 * 60);
 
 /// The state of the cleaner.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Schedule {
     logs: BTreeMap<TopicPartition, Known>,
     /// Keyed by name, because a recreated topic uses the same files as its predecessor, whose pass may still be
@@ -27,7 +27,7 @@ pub(crate) struct Schedule {
 }
 
 /// A compacted log as of its last survey.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Known {
     partition: Weak<Partition>,
     /// The index of its log directory.
@@ -57,17 +57,6 @@ pub struct CleanerMetrics {
 }
 
 impl Schedule {
-    pub(crate) fn new() -> Schedule {
-        Schedule {
-            logs: BTreeMap::new(),
-            running: BTreeSet::new(),
-            debt: (0.0, Instant::from_millis(0)),
-            surveyed_at: None,
-            passes: 0,
-            last_pass: Default::default(),
-        }
-    }
-
     /// Begins the survey of a directory: forgets its logs that are gone or no longer compacted.
     pub(super) fn keep_only(&mut self, place: usize, partitions: &[Arc<Partition>], now: Instant) {
         let names: BTreeSet<&TopicPartition> = partitions.iter().map(|partition| &partition.name).collect();
@@ -155,13 +144,7 @@ impl Schedule {
     /// Returns the entry of a partition, after resetting it if it belonged to another partition or directory.
     fn known(&mut self, partition: &Arc<Partition>) -> &mut Known {
         let (weak, place) = (Arc::downgrade(partition), partition.directory().place);
-        let new = || Known {
-            partition: weak.clone(),
-            place,
-            backlog: CompactionBacklog::default(),
-            parked_until: None,
-            waiting_since: None,
-        };
+        let new = || Known { partition: weak.clone(), place, ..Known::default() };
         let known = self.logs.entry(partition.name.clone()).or_insert_with(new);
         if !known.partition.ptr_eq(&weak) || known.place != place {
             *known = new();
@@ -191,7 +174,7 @@ mod tests {
             let backlog = CompactionBacklog { clean_bytes: 100, dirty_bytes, is_due: true, ..Default::default() };
             (partition, backlog, folder)
         });
-        let (mut schedule, mut quiet_at) = (Schedule::new(), Vec::new());
+        let (mut schedule, mut quiet_at) = (Schedule::default(), Vec::new());
         for minute in 0..15 {
             logs.iter().for_each(|(partition, backlog, _)| schedule.on_surveyed(partition, *backlog));
             let claimed = schedule.claim_next(1, Instant::from_millis(minute * 60_000)).unwrap();

@@ -40,11 +40,11 @@ impl Courier {
         self.stock.update(|stock| pointers.retain(|pointer| stock.reserve(pointer, self.budget.bytes / 2)));
         let this = Arc::clone(self);
         let (running, ended) = oneshot::channel::<()>();
-        self.disks.runtime().spawn(Box::pin(async move {
+        self.env.spawn(async move {
             let runs = this.download(&pointers).await;
             this.fill(pointers, runs);
             drop(running);
-        }));
+        });
         Box::pin(async { _ = ended.await })
     }
 
@@ -58,11 +58,11 @@ impl Courier {
     fn fill(self: &Arc<Self>, pointers: Vec<Pointer>, runs: Vec<Option<Bytes>>) {
         let filled = pointers.iter().zip(runs);
         drop(self.stock.update_and_wake(|stock| filled.for_each(|(pointer, run)| stock.fill(pointer, run))));
-        let (this, life) = (Arc::clone(self), self.disks.sleep(self.config().timeout * STOCK_TIMEOUTS));
-        self.disks.runtime().spawn(Box::pin(async move {
+        let (this, life) = (Arc::clone(self), self.env.disks.sleep(self.config().timeout * STOCK_TIMEOUTS));
+        self.env.spawn(async move {
             life.await;
             this.stock.update(|stock| pointers.iter().for_each(|pointer| drop(stock.remove(pointer))));
-        }));
+        });
     }
 
     async fn download(self: &Arc<Self>, pointers: &[Pointer]) -> Vec<Option<Bytes>> {

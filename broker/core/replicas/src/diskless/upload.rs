@@ -4,7 +4,7 @@
 //! Packings follow each other, and uploads overlap. Whatever fails, the waiting fetches are woken and get bytes.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use ottla_parcels::{Direction, Parcel, ParcelId, Pointer, Run, pack};
@@ -45,22 +45,20 @@ impl Courier {
 
     /// Adds a partition to the next packing. If no task packs, the window begins now.
     pub(crate) fn list(self: &Arc<Self>, partition: &Arc<Partition>) {
-        let is_first = {
-            let mut listed = self.listed.lock();
-            let is_first = listed.is_none();
-            listed.get_or_insert_default().push(Arc::clone(partition));
-            is_first
-        };
+        let mut listed = self.listed.lock();
+        let is_first = listed.is_none();
+        listed.get_or_insert_default().push(Arc::clone(partition));
+        drop(listed);
         if is_first {
-            self.disks.runtime().spawn(Box::pin(Arc::clone(self).pack_until_idle()));
+            self.env.spawn(Arc::clone(self).pack_until_idle());
         }
     }
 
     async fn pack_until_idle(self: Arc<Self>) {
-        let mut began = self.now().instant;
+        let mut began = self.env.now().instant;
         loop {
-            self.disks.runtime().sleep_until(began + self.config().window).await;
-            began = self.now().instant;
+            self.env.disks.runtime().sleep_until(began + self.config().window).await;
+            began = self.env.now().instant;
             let Some(partitions) = self.take_listed() else { return };
             self.pack(partitions).await;
         }
@@ -75,7 +73,7 @@ impl Courier {
     async fn pack(self: &Arc<Self>, mut partitions: Vec<Arc<Partition>>) {
         // The runs that one follower needs then lie together, and it downloads few ranges.
         partitions.sort_by_cached_key(|partition| partition.replica_set());
-        let now = self.now().instant;
+        let now = self.env.now().instant;
         let begin = |partition: Arc<Partition>| {
             let high_watermark = partition.read_and_mark().1.mark;
             let (epoch, from) = partition.with_ledger(|ledger| ledger.begin_packing(high_watermark, now));
@@ -93,26 +91,26 @@ impl Courier {
         wake(packed.iter());
         for Parcel { id, bytes, runs } in parcels {
             let (this, upload) = (Arc::clone(self), self.upload(id, bytes));
-            self.disks.runtime().spawn(Box::pin(async move {
-                let stored_at = upload.await.then(|| this.now().instant);
+            self.env.spawn(async move {
+                let stored_at = upload.await.then(|| this.env.now().instant);
                 for (one, ..) in &runs {
                     one.partition.with_ledger(|ledger| ledger.on_uploaded(id, stored_at));
                 }
                 wake(runs.iter().map(|(one, ..)| one));
-            }));
+            });
         }
     }
 
     /// Reads the new batches. A slow disk delays the others by one window at most, and its records travel as bytes.
     async fn read(&self, packed: &[Arc<Packed>]) -> Vec<(Arc<Packed>, Run)> {
         let room = Arc::new(AtomicU64::new(self.upload_room()));
-        let deadline = self.now().instant + self.config().window;
+        let deadline = self.env.now().instant + self.config().window;
         let read = |one: &Arc<Packed>| -> BoxFuture<Vec<Run>> {
             let (epoch, offsets, room) = (one.epoch, one.from..one.end, Arc::clone(&room));
-            match one.partition.soon(&self.disks, move |partition| partition.read_runs(epoch, offsets, &room)) {
+            match one.partition.soon(&self.env.disks, move |partition| partition.read_runs(epoch, offsets, &room)) {
                 MaybeReady::Now(runs) => Box::pin(std::future::ready(runs)),
                 MaybeReady::Later(reading) => {
-                    let late = self.disks.runtime().sleep_until(deadline);
+                    let late = self.env.disks.runtime().sleep_until(deadline);
                     Box::pin(async move { before(late, reading).await.unwrap_or_default() })
                 }
             }
@@ -123,19 +121,17 @@ impl Courier {
 
     /// Returns how many more bytes may be uploaded now. Packing holds them twice.
     fn upload_room(&self) -> u64 {
-        let room = |bytes_max: u64| bytes_max.saturating_sub(self.uploading_bytes());
+        let room = |bytes_max: u64| bytes_max.saturating_sub(self.uploading.bytes());
         room(UPLOADING_BYTES_MAX).min(room(self.budget.bytes / 8).max(self.budget.free_bytes() / 2))
     }
 
     /// Counts a parcel as being uploaded. The future must run to its end, and returns whether the parcel is stored.
     fn upload(self: &Arc<Self>, id: ParcelId, bytes: Vec<u8>) -> BoxFuture<bool> {
         let (this, length) = (Arc::clone(self), bytes.len() as u64);
-        self.uploading_bytes.fetch_add(length, Ordering::Relaxed);
-        let charge = self.budget.usage.charge(length);
+        let charges = [&self.uploading, &self.budget.usage].map(|usage| usage.charge(length));
         Box::pin(async move {
             let written = this.put(id, bytes).await;
-            drop(charge);
-            this.uploading_bytes.fetch_sub(length, Ordering::Relaxed);
+            drop(charges);
             this.on_result(Direction::Upload, written.as_ref().map(|()| length));
             written.is_ok()
         })

@@ -30,9 +30,7 @@ impl Session {
         for key in self.inbox.take() {
             let Some(position) = self.positions.get_mut(&key) else { continue };
             position.unwatch();
-            if !std::mem::replace(&mut position.is_queued, true) {
-                self.to_read.push_back(key);
-            }
+            position.enqueue(key, &mut self.to_read);
             if must_wait(progress) {
                 position.recount(replicas, limits, progress, (&self.inbox, key));
             }

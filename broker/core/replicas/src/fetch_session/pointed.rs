@@ -55,12 +55,12 @@ impl Position {
         }
         // A follower does not lag by the records that its leader holds back.
         let committed = Some((of_committed, key));
-        let is_new = self.on_follower(&replicas.disks, partition, (follower, offered_end), &mut read, committed);
+        let is_new = self.on_follower(&replicas.env.disks, partition, (follower, offered_end), &mut read, committed);
         let has_records = !pointers.is_empty();
         progress.is_urgent |= has_records || (limits.reports_committed && is_new);
         // The follower is assumed to have this broker's limit. It holds a response of each leader, and copies its records.
-        let brokers = replicas.view.image().cluster.brokers.len().max(1) as u64;
-        let bytes_max = POINTED_BYTES_MAX.min(replicas.view.config().memory_budget(Part::Store) / 2 / brokers);
+        let brokers = replicas.env.view.image().cluster.brokers.len().max(1) as u64;
+        let bytes_max = POINTED_BYTES_MAX.min(replicas.env.view.config().memory_budget(Part::Store) / 2 / brokers);
         pointers.retain(|pointer| {
             let fits = progress.pointed_bytes < bytes_max;
             progress.pointed_bytes += if fits { u64::from(pointer.length) } else { 0 };

@@ -93,7 +93,7 @@ impl Position {
             return stays;
         }
         let allowance = replicas.allowance(&partition, limits.follower, self.asked.offset, progress.bytes);
-        let (disks, must_wait, notify) = (&replicas.disks, allowance.pause.is_some(), (inbox, key));
+        let (disks, must_wait, notify) = (&replicas.env.disks, allowance.pause.is_some(), (inbox, key));
         progress.pause = progress.pause.into_iter().chain(allowance.pause).min();
         let left = u64::from(limits.bytes_max).saturating_sub(progress.bytes).min(allowance.bytes);
         let left = u32::try_from(left).unwrap_or(u32::MAX);
@@ -231,7 +231,7 @@ impl Position {
             let (fetched, waited) = reading.take()?;
             self.waited = waited;
             // The limit that it was queued with has ended. Nothing else would make the fetch read again.
-            let is_outdated = at_least_one && reading.may_fall_short() && fetched.span.is_none();
+            let is_outdated = at_least_one && !reading.at_least_one && fetched.span.is_none();
             self.reading = None;
             // Other partitions may have used up the response or a throttle meanwhile.
             if !is_outdated && (at_least_one || fetched.read.length <= bytes_max) {

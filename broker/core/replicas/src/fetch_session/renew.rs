@@ -18,7 +18,7 @@ impl Session {
 
     /// Returns whether the lookups and watches hold for a request, and enough keys are left for it.
     pub(crate) fn suits(&self, metadata_end: Offset, scope: Scope) -> bool {
-        self.looked_up_at == metadata_end && self.scope == Some(scope) && self.next_key < u32::MAX / 2
+        self.looked_up_at == Some(metadata_end) && self.scope == Some(scope) && self.next_key < u32::MAX / 2
     }
 
     /// Replaces the partitions by these distinct ones. They are read and answered in this order, because clients rotate

@@ -27,7 +27,7 @@ impl Replicas {
     ) -> Allowance {
         const UNLIMITED: Allowance = Allowance { bytes: u64::MAX, pause: None };
         let Some(Follower { node, .. }) = follower else { return UNLIMITED };
-        let now = || self.disks.runtime().now().instant;
+        let now = || self.env.now().instant;
         if self.throttles.leader.rate().is_some()
             && partition.settings.load().throttled_to_followers.contains(partition.index())
             && !partition.has_in_sync(node)
@@ -54,7 +54,7 @@ impl Replicas {
         partition.on_fetched(bytes_out);
         let Some(Follower { node, .. }) = follower else { return };
         self.counts.add(BrokerCount::ReplicatedOut, bytes);
-        let now = || self.disks.runtime().now().instant;
+        let now = || self.env.now().instant;
         if partition.settings.load().throttled_to_followers.contains(partition.index()) {
             self.throttles.leader.on_copied(bytes, now());
         }

@@ -51,7 +51,7 @@ impl FetchSessions {
             None => Session::new(asked),
         };
         let keeper = (PLACES_MIN <= session.weight()).then(|| Arc::clone(last));
-        BorrowedSession { sessions: Arc::clone(self), id: 0, is_incremental: false, is_waiting: false, session, keeper }
+        BorrowedSession { sessions: Arc::clone(self), id: 0, is_incremental: false, waiting: None, session, keeper }
     }
 }
 

@@ -130,7 +130,7 @@ impl Replicas {
             (Traffic::InSync | Traffic::Synced, None) => None,
         };
         let lane = role.leader.filter(|_| !role.is_leader).map(|leader| {
-            let now = self.disks.runtime().now().instant;
+            let now = self.env.now().instant;
             let count = fixed.unwrap_or_else(|| self.fetchers.wide_until(leader, traffic).lanes(self.lanes_max(), now));
             Lane { leader, traffic, number: spread((topic, partition.index()), count), is_adaptive: fixed.is_none() }
         });
@@ -139,14 +139,14 @@ impl Replicas {
 
     /// Returns the number of lanes under load. Lanes beyond the processors would only split the records over more requests.
     pub(super) fn lanes_max(&self) -> u32 {
-        (self.disks.runtime().processors() as u32 / 2).clamp(2, 8)
+        (self.env.disks.runtime().processors() as u32 / 2).clamp(2, 8)
     }
 
     /// Starts a fetcher for each lane that has new partitions, unless one is already running.
     pub fn start_fetchers(self: &Arc<Self>) {
         for (lane, mailbox) in self.fetchers.lanes.with(|lanes| lanes.clone()) {
             if let Some(session) = mailbox.with(|one| one.ended_session.take_if(|_| !one.changed.is_empty())) {
-                self.disks.runtime().spawn(Box::pin(Fetcher::new(Arc::clone(self), lane, mailbox, session).run()));
+                self.env.spawn(Fetcher::new(Arc::clone(self), lane, mailbox, session).run());
             }
         }
     }

@@ -34,7 +34,7 @@ impl Fetcher {
                 log_start_offset: start.0,
                 ..PartitionData::default()
             };
-            let now = self.replicas.disks.runtime().now();
+            let now = self.replicas.env.now();
             if let MaybeReady::Later(taking) = self.replicas.take(&partition, asked, &received, now) {
                 self.taking.insert(key, taking);
             }

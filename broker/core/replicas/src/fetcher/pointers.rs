@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ottla_parcels::{ParcelId, Pointer, unpack};
 use ottla_vocabulary::{Duration, PartitionIndex, TopicId};
 use ottla_wire::FetchResponse;
+use ottla_wire::fetch_response::ParcelPointer;
 
 use super::lanes::Traffic;
 use super::{Fetcher, Key};
@@ -35,15 +36,9 @@ impl Fetcher {
         let (mut pointers, mut indexes) = (Vec::new(), BTreeMap::<Key, Vec<usize>>::new());
         for one in &response.pointers {
             indexes.entry((TopicId(one.topic_id), PartitionIndex(one.partition))).or_default().push(pointers.len());
-            let parcel = ParcelId { hour: one.parcel_hour, id: one.parcel_id };
-            let header = one.header.first_chunk().copied();
-            pointers.push(Pointer {
-                parcel,
-                position: one.position,
-                length: one.length,
-                checksum: one.checksum,
-                header,
-            });
+            let ParcelPointer { parcel_hour: hour, parcel_id: id, position, length, checksum, header, .. } = one;
+            let header = header.first_chunk().copied();
+            pointers.push(Pointer { parcel: ParcelId { hour, id }, position, length, checksum, header });
         }
         let runs = courier.obtain(&pointers).await;
         if runs.contains(&None) {
@@ -51,10 +46,8 @@ impl Fetcher {
         }
         let records = |(key, indexes): (Key, Vec<usize>)| {
             let (_, asked) = self.wanted.get(&key)?;
-            Some((
-                key,
-                unpack(indexes.into_iter().map(|index| (runs[index].as_deref(), pointers[index].header)), asked.offset),
-            ))
+            let runs = indexes.into_iter().map(|index| (runs[index].as_deref(), pointers[index].header));
+            Some((key, unpack(runs, asked.offset)))
         };
         indexes.into_iter().filter_map(records).collect()
     }

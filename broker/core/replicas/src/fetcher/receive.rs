@@ -19,7 +19,7 @@ impl Replicas {
     pub(super) fn throttle_pause(&self, partition: &Partition, now: Instant) -> Option<Duration> {
         let is_configured = self.throttles.follower.rate().is_some()
             && partition.settings.load().throttled_from_leader.contains(partition.index())
-            && !partition.has_in_sync(self.view.identity.node_id);
+            && !partition.has_in_sync(self.env.node_id());
         let configured = is_configured.then(|| self.throttles.follower.pause(now)).flatten();
         configured.max(partition.is_throttled_move().then(|| self.moves.receiving.throttle.pause(now)).flatten())
     }
@@ -63,11 +63,11 @@ impl Replicas {
         if let Some(charged) = partition.charge_fetched(asked.offset, &copied) {
             self.moves.receiving.on_copied(records.len() as u64, charged, now.instant);
         }
-        let take = |_: &_| partition.take_copies(&self.disks, &asked, copied, now);
-        match (!partition.may_sync(&asked, &copied)).then(|| partition.now(&self.disks, take)).flatten() {
+        let take = |_: &_| partition.take_copies(&self.env.disks, &asked, copied, now);
+        match (!partition.may_sync(&asked, &copied)).then(|| partition.now(&self.env.disks, take)).flatten() {
             Some(is_healthy) => MaybeReady::Now(is_healthy),
             None => partition
-                .take_copies_later(&self.disks, asked, copied, now)
+                .take_copies_later(&self.env.disks, asked, copied, now)
                 .map_or(MaybeReady::Now(false), MaybeReady::Later),
         }
     }

@@ -14,20 +14,14 @@ use super::Folders;
 use crate::partition::{Partition, Phase};
 
 /// The logs found at startup, kept until the broker has registered.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Survivors {
     /// The partitions whose logs were found at startup.
-    found: BTreeSet<TopicPartition>,
+    pub(super) found: BTreeSet<TopicPartition>,
     /// The partitions whose logs may have had records in a damaged journal.
-    damaged: BTreeSet<TopicPartition>,
+    pub(super) damaged: BTreeSet<TopicPartition>,
     /// The files that mark logs as [`UNREPORTED`] or [`DAMAGED`].
-    marks: Vec<(Disk, PathBuf)>,
-}
-
-impl Survivors {
-    pub(super) fn new(found: BTreeSet<TopicPartition>) -> Survivors {
-        Survivors { found, damaged: BTreeSet::new(), marks: Vec::new() }
-    }
+    pub(super) marks: Vec<(Disk, PathBuf)>,
 }
 
 impl Folders {

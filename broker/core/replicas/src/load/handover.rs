@@ -51,7 +51,7 @@ impl Replicas {
             let partition = self.get(TopicId(load.topic_id), PartitionIndex(load.partition));
             if let (Ok(partition), Some(averages)) = (partition, Averages::decode(&load.history)) {
                 // The sample keeps the time before now from being counted twice.
-                partition.sample_load(self.disks.runtime().now().instant);
+                partition.sample_load(self.env.now().instant);
                 partition.load.inherit(&averages);
             }
         }
@@ -93,7 +93,7 @@ impl Replicas {
     }
 
     fn averages_of(&self, partition: &Partition) -> Averages {
-        partition.load.averages(partition.duty(), self.disks.runtime().now().instant)
+        partition.load.averages(partition.duty(), self.env.now().instant)
     }
 }
 

@@ -39,7 +39,7 @@ impl Partition {
             return None;
         }
         let courier = replicas.courier.as_ref().filter(|courier| courier.admits())?;
-        let now = replicas.disks.runtime().now().instant;
+        let now = replicas.env.now().instant;
         let (must_list, route) = self.with_ledger(|ledger| {
             (ledger.on_fetch(epoch, asked.offset..status.log_end), ledger.route(epoch, asked.offset, now))
         });

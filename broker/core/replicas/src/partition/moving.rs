@@ -2,32 +2,16 @@
 //!
 //! The functions on the fetch path take no lock unless the partition has a replica that is being added.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use ottla_records::stored_batches;
 use ottla_vocabulary::{Instant, NodeId, Offset};
 
 use super::followers::Account;
-use super::{Copied, Followers, Partition};
+use super::{Copied, Partition};
 use crate::agenda::Chore;
 use crate::load::{Duty, Load};
 use crate::moves::Census;
-
-/// The state of a reassignment that is read without a lock.
-#[derive(Debug)]
-pub(super) struct Moving {
-    has_adding: AtomicBool,
-}
-
-impl Moving {
-    pub(super) fn new(followers: &Followers) -> Moving {
-        Moving { has_adding: followers.has_adding().into() }
-    }
-
-    pub(super) fn update(&self, followers: &Followers) {
-        self.has_adding.store(followers.has_adding(), Ordering::Release);
-    }
-}
 
 impl Partition {
     /// Counts the moves and the shrinks of the ISR of the partition.
@@ -52,7 +36,7 @@ impl Partition {
     }
 
     fn with_account<T>(&self, node: Option<NodeId>, act: impl FnOnce(&mut Account) -> T) -> Option<T> {
-        let has_adding = self.moving.has_adding.load(Ordering::Acquire);
+        let has_adding = self.has_adding.load(Ordering::Acquire);
         has_adding.then(|| self.followers.with(|followers| followers.account(node).map(act)))?
     }
 }

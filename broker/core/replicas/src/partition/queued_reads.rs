@@ -23,7 +23,8 @@ pub(crate) struct QueuedRead {
     asked: PartitionRequest,
     scope: Scope,
     bytes_max: u32,
-    at_least_one: bool,
+    /// If this is false, the byte limit may make the read find nothing although there are records.
+    pub(crate) at_least_one: bool,
     /// The inbox and the key that announce the result.
     notify: (Arc<Inbox>, u32),
     account: Option<Account>,
@@ -43,11 +44,6 @@ impl fmt::Debug for Loading {
 }
 
 impl QueuedRead {
-    /// Returns whether the read may find nothing although there are records, because of its byte limit.
-    pub(crate) fn may_fall_short(&self) -> bool {
-        !self.at_least_one
-    }
-
     /// Takes the result and the time that it has waited for the disk, if the read has finished.
     pub(crate) fn take(&self) -> Option<(Fetched, Duration)> {
         self.result.lock().take()

@@ -274,14 +274,9 @@ impl Partition {
     ) -> (Offset, Seen) {
         let (status, seen) = self.read_and_mark();
         let now = disks.runtime().now().instant;
+        let ends = (status.joins_from(), status.log_end.min(offered_end));
         let (committed, start) = self.followers.with(|followers| {
-            followers.on_fetch(
-                follower,
-                asked,
-                (status.joins_from(), status.log_end.min(offered_end)),
-                status.log_start,
-                now,
-            );
+            followers.on_fetch(follower, asked, ends, status.log_start, now);
             let committed = followers.committed(status.accepted, self.settings.load().in_sync_min);
             (committed, followers.start_in_sync(status.log_start))
         });

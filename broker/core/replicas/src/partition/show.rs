@@ -73,7 +73,7 @@ impl Partition {
         // A reassignment may have added the first follower since `before`.
         let may_wait = 1 < replicas || before.accepted < before.log_end;
         if fails || (grows && may_wait) {
-            return (is_due, woken.and(self.appended.update_and_wake(|()| ()).1));
+            return (is_due, woken.and(self.wake_followers()));
         }
         (is_due, woken)
     }

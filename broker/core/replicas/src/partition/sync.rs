@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_commit_log::journal::{Journal, Journaled, Pages};
-use ottla_commit_log::{FileError, FlushOutcome, FlushWork, Log};
+use ottla_commit_log::{FileError, FlushWork, Log};
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset};
 use ottla_waiting::{Disks, Woken, Work};
 use ottla_wire::ErrorCode;
@@ -61,7 +61,7 @@ impl Partition {
         }
         let may_fetcher_wait = !status.role.is_leader && self.uses_journal();
         if may_fetcher_wait {
-            drop(self.appended.update_and_wake(|()| ()).1);
+            drop(self.wake_followers());
         }
     }
 
@@ -138,26 +138,11 @@ impl Partition {
             state.rolled = false;
             (begin(&mut state.log), state.unsynced_since.take())
         });
-        self.finish_flush(begun.map(|work| work.map(|work| self.run_flush(work))), since)
-    }
-
-    fn run_flush(&self, work: FlushWork) -> FlushOutcome {
-        self.directory.load_full().time_sync(|| work.run())
-    }
-
-    /// Applies the outcome of a flush. Returns whether another sync is already due.
-    fn finish_flush(
-        &self,
-        outcome: Result<Option<FlushOutcome>, FileError>,
-        since: Option<Instant>,
-    ) -> Result<bool, FileError> {
+        let outcome = begun.map(|work| work.map(|work| self.directory.load_full().time_sync(|| work.run())));
         let (flushed, woken) = self.log.with(|slot| {
             let Some(state) = slot else { return (Ok(false), Woken::default()) };
-            let finished = match outcome {
-                Ok(Some(outcome)) => state.log.finish_flush(outcome),
-                Ok(None) => Ok(()),
-                Err(error) => Err(error),
-            };
+            let finished =
+                outcome.and_then(|outcome| outcome.map_or(Ok(()), |outcome| state.log.finish_flush(outcome)));
             if finished.is_err() {
                 state.unsynced_since = since.or(state.unsynced_since);
                 state.rolled = true;

@@ -108,7 +108,7 @@ impl Produced {
 async fn wait_for_commits(batches: &mut [Produced]) {
     let first = batches.iter().find_map(Produced::uncommitted);
     let Some((replicas, deadline)) = first.map(|batch| (Arc::clone(&batch.replicas), batch.deadline)) else { return };
-    let runtime = replicas.disks.runtime();
+    let runtime = replicas.env.disks.runtime();
     let inbox = Arc::new(Inbox::default());
     let mut timer = runtime.sleep_until(deadline);
     let mut left = batches.iter().filter_map(Produced::uncommitted).count();

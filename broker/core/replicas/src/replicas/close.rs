@@ -41,7 +41,7 @@ impl Replicas {
     /// When something could not be written, which makes the stop unclean.
     pub async fn close(self: &Arc<Self>, epoch: BrokerEpoch, is_clean: bool) -> Result<(), FileError> {
         // Until startup has placed the folders that it found, nobody knows which of them need recovery.
-        let is_starting = self.view.config().roles.broker && self.folders.is_starting();
+        let is_starting = self.env.view.config().roles.broker && self.folders.is_starting();
         let is_clean = is_clean && !is_starting;
         self.relocations.stop().await;
         let closing = self.opened_directories().map(|place| {
@@ -59,7 +59,7 @@ impl Replicas {
         }
         let marking = closed.into_iter().map(|(place, logs)| {
             let this = Arc::clone(self);
-            self.disks.later(self.directories[place].disk, Work::Arrange, move || {
+            self.env.disks.later(self.directories[place].disk, Work::Arrange, move || {
                 this.close_directory(place, logs, epoch, is_clean).map(|()| this.save_loads(place))
             })
         });
@@ -75,9 +75,9 @@ impl Replicas {
         if let Some(group_commit) = &directory.group_commit {
             group_commit.begin_close();
         }
-        let team = Team::new(&self.disks, directory.disk, self.view.config().log.recovery_threads);
+        let team = Team::new(&self.env.disks, directory.disk, self.env.view.config().log.recovery_threads);
         // Logs may still be queued for creation or deletion.
-        self.disks.later(directory.disk, Work::Arrange, || ()).await;
+        self.env.disks.later(directory.disk, Work::Arrange, || ()).await;
         let begin = |partition: Arc<Partition>| (partition.name.clone(), partition.close().map(Log::begin_close));
         let (mut closed, mut closing) = (ClosedLogs::default(), Vec::new());
         for (name, begun) in Arc::clone(&team).map(self.table.of_directory(place), begin).await {
@@ -87,7 +87,7 @@ impl Replicas {
                 None => closed.unopened.push(name),
             }
         }
-        let synced = self.disks.later(directory.disk, Work::Arrange, move || {
+        let synced = self.env.disks.later(directory.disk, Work::Arrange, move || {
             let logs = closing.iter_mut().map(|(_, log)| log);
             directory.files.with(|files| files.as_ref().map(|files| files.sync_closing(logs)));
             closing
@@ -115,19 +115,17 @@ impl Replicas {
         // A partition without a folder has no log that needs recovery.
         let has_folder =
             |name: &TopicPartition| !matches!(self.env.files.facts(&files.path().join(name.to_string())), Ok(None));
-        match closed.unopened.into_iter().find(has_folder) {
-            None if !is_clean => files.begin_checkpoint(Checkpoint::All).run(positions),
-            // The marker claims that no log needs recovery, which is unknown for this one.
-            Some(unopened) => {
-                tracing::warn!(partition = %unopened, "the log was never opened, so its directory is not marked as cleanly stopped");
-                files.begin_checkpoint(Checkpoint::All).run(positions)
-            }
-            None => {
-                // The clock may have been set back since the start.
-                let now = self.disks.runtime().now().wall;
-                let downtimes = Vec::from_iter(self.downtimes.iter().map(|one| one.start..one.end.min(now)));
-                files.close(positions, epoch, &downtimes)
-            }
+        let unopened = closed.unopened.into_iter().find(has_folder);
+        // The marker claims that no log needs recovery, which is unknown for this one.
+        if let Some(unopened) = &unopened {
+            tracing::warn!(partition = %unopened, "the log was never opened, so its directory is not marked as cleanly stopped");
         }
+        if !is_clean || unopened.is_some() {
+            return files.begin_checkpoint(Checkpoint::All).run(positions);
+        }
+        // The clock may have been set back since the start.
+        let now = self.env.now().wall;
+        let downtimes = Vec::from_iter(self.downtimes.iter().map(|one| one.start..one.end.min(now)));
+        files.close(positions, epoch, &downtimes)
     }
 }

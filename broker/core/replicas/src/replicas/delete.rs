@@ -31,9 +31,7 @@ impl Replicas {
                 self.trash.admit_found(id, &folders, removals.get(&id));
             }
         }
-        if let Some(tier) = &self.tier {
-            tier.store_expiries();
-        }
+        self.trash.store_expiries();
     }
 
     /// Deletes a topic that was `known` from the previous image.
@@ -61,7 +59,7 @@ impl Replicas {
         for (place, partitions) in by_place {
             let (this, removal) = (Arc::clone(self), removal.cloned());
             let close = move || this.close_into_trash(id, removal.as_ref(), partitions);
-            self.disks.queue(self.directories[place].disk, Work::Arrange, close);
+            self.env.disks.queue(self.directories[place].disk, Work::Arrange, close);
         }
     }
 
@@ -73,12 +71,8 @@ impl Replicas {
             if partition.directory().group_commit.is_some() {
                 let _reported = partition.sync_all();
             }
-            let replica = ClosedReplica {
-                name: partition.name.clone(),
-                log: partition.close(),
-                has_twin: false,
-                may_be_lost: false,
-            };
+            let (name, log) = (partition.name.clone(), partition.close());
+            let replica = ClosedReplica { name, log, has_twin: false, may_be_lost: false };
             closed.entry(partition.directory().place).or_default().push(replica);
         }
         for (place, mut replicas) in closed {
@@ -92,7 +86,7 @@ impl Replicas {
     pub(super) fn delete(&self, topic: TopicId, index: PartitionIndex) {
         let Some(partition) = self.withdraw(topic, index) else { return };
         let folders = Arc::clone(&self.folders);
-        self.disks.queue(partition.disk(), Work::Arrange, move || folders.delete(&partition, topic));
+        self.env.disks.queue(partition.disk(), Work::Arrange, move || folders.delete(&partition, topic));
     }
 
     /// Like [`Replicas::delete`], but leaves the files to the caller.

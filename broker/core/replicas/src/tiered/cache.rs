@@ -58,6 +58,7 @@ pub(super) struct CachedChunk {
     pub(super) positions: Vec<u32>,
 }
 
+#[derive(Default)]
 pub(super) struct Cache {
     bytes_max: u64,
     memory_max: u64,
@@ -90,14 +91,7 @@ impl Cache {
     }
 
     pub(super) fn new(bytes_max: u64, budget: &Budget) -> Cache {
-        Cache {
-            bytes_max,
-            memory_max: MEMORY_MAX.min(budget.bytes / 4),
-            entries: BTreeMap::new(),
-            loading: BTreeMap::new(),
-            waiters: Vec::new(),
-            waiting: BTreeSet::new(),
-        }
+        Cache { bytes_max, memory_max: MEMORY_MAX.min(budget.bytes / 4), ..Cache::default() }
     }
 
     /// Returns the limit for the chunks in memory when one of this length is added. It exceeds the cache, because responses
@@ -141,19 +135,15 @@ impl Cache {
 
     /// Stores the outcome of a load, and returns the evicted entries.
     fn insert(&mut self, key: String, loaded: Loaded, mut charge: Charge, now: Instant) -> Vec<Entry> {
-        let memory_bytes = match &loaded {
-            Loaded::Chunk(chunk) => size_of_val(&*chunk.headers),
-            Loaded::Index(index) => index.memory_bytes(),
-            Loaded::Nothing => 0,
+        let (file_bytes, is_on_disk, memory_bytes) = match &loaded {
+            Loaded::Chunk(chunk) => {
+                (chunk.positions[chunk.headers.len()], chunk.disk.is_some(), size_of_val(&*chunk.headers))
+            }
+            Loaded::Index(index) => (0, false, index.memory_bytes()),
+            Loaded::Nothing => (0, false, 0),
         };
         charge.resize(memory_bytes as u64);
-        let share = match &loaded {
-            Loaded::Chunk(chunk) => {
-                let bytes = chunk.positions[chunk.headers.len()];
-                self.share(bytes, memory_bytes + chunk.disk.map_or(bytes as usize, |_| 0))
-            }
-            Loaded::Index(_) | Loaded::Nothing => self.share(0, memory_bytes),
-        };
+        let share = self.share(file_bytes, memory_bytes + if is_on_disk { 0 } else { file_bytes as usize });
         let mut evicted = Vec::new();
         while FULL < share + self.entries.values().map(|entry| entry.share).sum::<u64>() {
             let oldest = self.entries.iter().min_by_key(|(_, entry)| (!entry.is_spent, entry.used));
@@ -167,7 +157,7 @@ impl Cache {
 
 impl Tier {
     pub(super) fn expire_cached(&self) {
-        let now = self.now().instant;
+        let now = self.env.now().instant;
         let is_idle = |_: &String, entry: &mut Entry| entry.used + IDLE_MAX <= now;
         let expired = self.cache.lock().entries.extract_if(.., is_idle).map(|(_, entry)| entry).collect();
         self.close(expired);
@@ -197,7 +187,7 @@ impl Tiered {
     where
         L: Future<Output = Result<Loaded, Failure>> + Send + 'static,
     {
-        let (now, reads_max) = (self.tier.now().instant, self.tier.config(|config| config.reads_max));
+        let (now, reads_max) = (self.tier.env.now().instant, self.tier.config(|config| config.reads_max));
         let mut cache = self.tier.cache.lock();
         if let Some(loaded) = cache.get(&key, now) {
             return Ok(loaded);
@@ -219,21 +209,21 @@ impl Tiered {
             let charge = self.tier.budget.usage.charge(bytes.into());
             drop(cache);
             let (this, load) = (self.clone(), load(self.clone()));
-            self.tier.env.disks.runtime().spawn(Box::pin(async move {
+            self.tier.env.spawn(async move {
                 let loaded = load.await;
                 if matches!(loaded, Err(Failure::Damaged(_))) && key != this.remote.folder.segments() {
                     // A replica may have copied the records again, under another name.
                     drop(this.remote.list().await);
                 }
                 this.on_loaded(key, loaded, charge);
-            }));
+            });
         }
         Err(Miss::Loading)
     }
 
     fn on_loaded(&self, key: String, loaded: Result<Loaded, Failure>, charge: Charge) {
         let loaded = loaded.inspect_err(|failure| self.report("read from", failure)).unwrap_or(Loaded::Nothing);
-        let now = self.tier.now().instant;
+        let now = self.tier.env.now().instant;
         let mut cache = self.tier.cache.lock();
         let evicted = cache.insert(key, loaded, charge, now);
         cache.waiting.clear();

@@ -5,8 +5,10 @@
 //! Followers copy only what the leader has passed: a segment that is lost, or corrupt on the leader, or a gap from
 //! compaction that has another epoch in their logs.
 
-use ottla_commit_log::offload::{LocalSegment, crc};
+use ottla_commit_log::offload::LocalSegment;
 use ottla_commit_log::{Log, ReadLimits};
+use ottla_config::broker::tiered::TieredConfig;
+use ottla_records::crc::crc32c;
 use ottla_records::{BatchBuilder, BatchOptions, stored_batches};
 use ottla_tiering::{Catalog, Chunk, Index, Lineage, Piece, Retention, Run, Segment, Stamp};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
@@ -19,7 +21,7 @@ use crate::counts::RemoteCount;
 impl Tiered {
     /// Copies the next segment in a leader epoch, and returns whether there was one.
     pub(super) async fn copy_next(&self, epoch: LeaderEpoch, leads: bool) -> Result<bool, Failure> {
-        let next = self.on_disk(move |this| this.with_log(|log| this.decide_copy(log, leads))).await?;
+        let next = self.on_log(move |this, log| this.decide_copy(log, leads)).await?;
         let Some((run, written, index)) = next else { return Ok(false) };
         let copied = self.copy(run, written, index, epoch).await;
         if leads && matches!(copied, Err(Failure::DamagedLog(_) | Failure::Log(_))) {
@@ -39,7 +41,7 @@ impl Tiered {
                 let is_passed = this.remote.catalog().next_stored(&committed(log), from).is_some();
                 if is_passed { Ok(None) } else { this.decide_copy_from(log, from) }
             };
-            let next = self.on_disk(move |this| this.with_log(|log| decide(this, log))).await?;
+            let next = self.on_log(decide).await?;
             let Some((run, written, index)) = next else { return Ok(()) };
             match self.copy(run, written, index, epoch).await {
                 Err(Failure::DamagedLog(_) | Failure::Log(_)) => end = run.end,
@@ -55,7 +57,7 @@ impl Tiered {
         if self.stamp_from(run.base).await? != segment.stamp {
             return self.bypass(segment, epoch).await.map(|()| None);
         }
-        let index = self.on_disk(move |this| this.with_log(|log| begin_index(log, run))).await?;
+        let index = self.on_log(move |_, log| begin_index(log, run)).await?;
         let copied = self.copy(run, segment.latest, index.ok_or(Failure::Outdated)?, epoch).await?;
         if run == segment.run && copied.stamp == segment.stamp && copied != segment {
             self.remote.delete_index(segment).await?;
@@ -80,8 +82,7 @@ impl Tiered {
             let from = this.copy_start(log, &others, stored);
             this.decide_copy_from(log, from)?.ok_or(Failure::Outdated).map(Some)
         };
-        while let Some((run, written, index)) = self.on_disk(move |this| this.with_log(|log| decide(this, log))).await?
-        {
+        while let Some((run, written, index)) = self.on_log(decide).await? {
             if self.copy(run, written, index, epoch).await? == damaged {
                 return Ok(());
             }
@@ -105,13 +106,8 @@ impl Tiered {
         }
         let latest = index.chunks.iter().map(|chunk| chunk.latest).max().filter(|time| Timestamp::NONE < *time);
         let bytes = index.chunks.iter().map(|chunk| u64::from(chunk.bytes)).sum();
-        let segment = Segment {
-            stamp,
-            run,
-            bytes,
-            latest: latest.unwrap_or(written),
-            has_producers: !index.state.producers.is_empty(),
-        };
+        let has_producers = !index.state.producers.is_empty();
+        let segment = Segment { stamp, run, bytes, latest: latest.unwrap_or(written), has_producers };
         self.put_index(segment, &index).await?;
         self.count(RemoteCount::CopiedBytes, bytes);
         tracing::info!(partition = %self.partition.name, from = run.base.0, to = run.end.0, bytes, "copied a segment to tiered storage");
@@ -119,8 +115,7 @@ impl Tiered {
     }
 
     async fn stamp_from(&self, from: Offset) -> Result<Option<Stamp>, Failure> {
-        self.on_disk(move |this| this.with_log(|log| Ok(Stamp::of(log, this.tier.env.view.identity.node_id, from))))
-            .await
+        self.on_log(move |this, log| Ok(Stamp::of(log, this.tier.env.node_id(), from))).await
     }
 
     /// Makes a segment count.
@@ -149,7 +144,7 @@ impl Tiered {
 
     /// Returns where to copy in order to get past the stored records. A log that lacks later tombstones needs its own chain.
     fn copy_start(&self, log: &Log, catalog: &Catalog, stored: Offset) -> Offset {
-        let stamp = Stamp::of(log, self.tier.env.view.identity.node_id, stored);
+        let stamp = Stamp::of(log, self.tier.env.node_id(), stored);
         stamp.map_or(stored, |stamp| catalog.chain_end(&committed(log), stamp))
     }
 
@@ -164,7 +159,7 @@ impl Tiered {
     }
 
     fn is_due(&self, segment: &LocalSegment) -> bool {
-        let (tiering, wall) = (self.partition.settings.load().tiering, self.tier.now().wall);
+        let (tiering, wall) = (self.partition.settings.load().tiering, self.tier.env.now().wall);
         let lag = Retention { ms: tiering.lag_ms, bytes: tiering.lag_bytes };
         // As in Kafka, a timestamp in the future does not delay the copy.
         lag.ms == 0
@@ -178,13 +173,8 @@ impl Tiered {
         while base < run.end {
             let (chunk, bytes) = self.on_disk(move |this| this.read_chunk(Run { base, ..run }, epoch)).await?;
             charges.push(tier.budget.usage.charge(chunk.bytes.into()));
-            tier.pace(
-                &tier.copying,
-                &tier.copy_throttles,
-                |config| config.copy_rate_max.min(config.store.upload_rate_max),
-                chunk.bytes,
-            )
-            .await;
+            let rate = |config: &TieredConfig| config.copy_rate_max.min(config.store.upload_rate_max);
+            tier.pace(&tier.copying, &tier.copy_throttles, rate, chunk.bytes).await;
             puts.push(tier.store.put(&self.remote.folder.chunk(run, &chunk), bytes));
             chunks.push(chunk);
             base = chunk.end;
@@ -216,7 +206,7 @@ impl Tiered {
             None => empty_batch(run).filter(|_| may_be_gap).ok_or_else(damaged)?,
         };
         let mut chunk =
-            Chunk { end: Offset::NONE, bytes: bytes.len() as u32, latest: Timestamp::NONE, crc: crc(&bytes) };
+            Chunk { end: Offset::NONE, bytes: bytes.len() as u32, latest: Timestamp::NONE, crc: crc32c(&bytes) };
         for batch in stored_batches(&bytes) {
             let batch = batch.ok().filter(|batch| batch.check_crc().is_ok() && chunk.end <= batch.header().base_offset);
             let header = *batch.ok_or_else(damaged)?.header();

@@ -41,7 +41,7 @@ impl Tier {
     /// Writes the expiries to the store in the background, with retries.
     pub(crate) fn store_expiries(self: &Arc<Self>) {
         if self.claim_expiries() {
-            self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_storing_expiries()));
+            self.env.spawn(Arc::clone(self).keep_storing_expiries());
         }
     }
 
@@ -89,7 +89,7 @@ impl Tier {
         if retention_ms == 0 {
             return Ok(false);
         }
-        let new = Expiry::Initial(self.now().wall.0.saturating_add(retention_ms));
+        let new = Expiry::Initial(self.env.now().wall.0.saturating_add(retention_ms));
         let expiry = *self.expiries.lock().entry(id).or_insert(new);
         Ok(self.is_ahead(expiry))
     }
@@ -104,7 +104,7 @@ impl Tier {
 
     /// Returns whether an expiry may still lie ahead.
     pub(super) fn is_ahead(&self, expiry: Expiry) -> bool {
-        let now = self.now();
+        let now = self.env.now();
         match expiry {
             Expiry::Initial(until) | Expiry::Extended(until) => {
                 now.wall.0 < until || !self.env.wall_clock.is_trusted(now)

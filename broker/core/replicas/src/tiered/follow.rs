@@ -56,7 +56,7 @@ impl Tiered {
         part.epochs.truncate_from_start(start);
         part.latest = part.latest.or(remote.catalog().latest(&Lineage { epochs: part.epochs.clone(), end: part.end }));
         remote.skipped_in.store(asked.leader_epoch.0, Ordering::Release);
-        self.on_disk(move |this| Ok(this.partition.continue_after(&asked, part, this.tier.now())?)).await
+        self.on_disk(move |this| Ok(this.partition.continue_after(&asked, part, this.tier.env.now())?)).await
     }
 
     /// Returns the state at the end of a segment in the leader's local log, given the leader's last stored record.
@@ -89,7 +89,7 @@ impl Tiered {
         if !is_needed || *self.remote.shared_at.lock() == Some((epoch, status.local_start)) {
             return Ok(());
         }
-        let state = self.on_disk(|this| this.with_log(|log| Ok(log.state_at_start()?))).await?;
+        let state = self.on_log(|_, log| Ok(log.state_at_start()?)).await?;
         let Some(state) = state else { return Ok(()) };
         self.check_leads(epoch)?;
         self.tier.mark(self.remote.topic).await?;

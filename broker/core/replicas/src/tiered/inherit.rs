@@ -25,7 +25,7 @@ impl Tiered {
             return Ok(false);
         }
         let listed = plugin::parse_listing(&self.tier.store.list(&self.plugin_folder()).await?);
-        let lineage = self.on_disk(|this| this.with_log(|log| Ok(committed(log)))).await?;
+        let lineage = self.on_log(|_, log| Ok(committed(log))).await?;
         let offloaded = self.remote.offloaded();
         // No record from here on needs an index. Local ones get one too, which saves copying them again.
         let mut done = listed.last().map_or(Offset::ZERO, |last| last.base.next()).min(lineage.end).max(offloaded.end);
@@ -68,7 +68,7 @@ impl Tiered {
         {
             return Ok(());
         }
-        self.on_disk(|this| this.with_log(|log| Ok(this.partition.drop_false_offloaded(log)?))).await
+        self.on_log(|this, log| Ok(this.partition.drop_false_offloaded(log)?)).await
     }
 
     fn is_stored(&self, lineage: &Lineage, base: Offset, end: Offset) -> bool {
@@ -118,14 +118,12 @@ impl Tiered {
             self.remote.read_index(&piece.segment).await?.aborted
         } else {
             let unknown = Failure::Damaged(format!("the end of a transaction that is open at offset {offset}"));
-            let local = self.on_disk(move |this| {
-                this.with_log(|log| {
-                    let first_open = log.producers().first_unstable();
-                    if offset < log.log_start() || first_open.is_some_and(|first| first < offset) {
-                        return Err(unknown);
-                    }
-                    Ok(log.aborted_transactions(offset, offset.next())?)
-                })
+            let local = self.on_log(move |_, log| {
+                let first_open = log.producers().first_unstable();
+                if offset < log.log_start() || first_open.is_some_and(|first| first < offset) {
+                    return Err(unknown);
+                }
+                Ok(log.aborted_transactions(offset, offset.next())?)
             });
             local.await?
         };

@@ -18,7 +18,7 @@ impl Tier {
         for tiered in table.all().iter().filter(|partition| partition.is_leader()).filter_map(Tiered::of) {
             tiered.add_segments(topics.entry(tiered.partition.name.topic.clone()).or_default());
         }
-        let now = self.now().instant;
+        let now = self.env.now().instant;
         let idle = |busy: usize, all: usize| (1.0 - busy as f64 / all as f64).max(0.0);
         let (loads, queued_reads) = self.cache.lock().loads();
         TieredMetrics {

@@ -35,7 +35,7 @@ impl Tiered {
             let pieces = listed.pieces(&lineage, log.log_start()).take_while(|one| one.offsets.start < end);
             Ok((pieces.collect::<Vec<_>>(), end))
         };
-        let (pieces, end) = self.on_disk(move |this| this.with_log(|log| plan(this, log))).await?;
+        let (pieces, end) = self.on_log(plan).await?;
         // A lasting failure must not make every turn download the pieces before it.
         let failed_at = *self.remote.failed_at.lock();
         if let Some(piece) = pieces.iter().skip(1).find(|piece| piece.offsets.contains(&failed_at)) {
@@ -57,9 +57,9 @@ impl Tiered {
                 log.on_offloaded_latest(latest);
             }
             let end = this.decide_offload(log, &catalog, end.min(stored))?;
-            Ok(log.offload(end, this.tier.now())?)
+            Ok(log.offload(end, this.tier.env.now())?)
         };
-        self.on_disk(move |this| this.with_log(|log| offload(this, log))).await
+        self.on_log(offload).await
     }
 
     /// Returns the ends of the segments beyond the local retention. Rolls if the active one is among them.
@@ -76,7 +76,7 @@ impl Tiered {
             && let Some(segment) = log.local_segment(ends.last().copied().unwrap_or(log.log_start()))?
             && retention.is_exceeded(segment.latest.min(segment.written), segment.bytes_after, wall)
         {
-            match segment.is_active.then(|| log.roll(self.tier.now())) {
+            match segment.is_active.then(|| log.roll(self.tier.env.now())) {
                 // A full disk cannot roll until the earlier segments are gone.
                 Some(Err(error)) if error.may_be_transient() => break,
                 Some(Err(error)) => return Err(error.into()),

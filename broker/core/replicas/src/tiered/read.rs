@@ -138,12 +138,12 @@ impl Tiered {
         let loaded = self.cached(self.remote.folder.chunk(run, &chunk), chunk.bytes, notify, |this| async move {
             let (tier, key) = (Arc::clone(&this.tier), this.remote.folder.chunk(run, &chunk));
             tier.pace(&tier.fetching, &tier.fetch_throttles, |config| config.fetch_rate_max, chunk.bytes).await;
-            let began = tier.now().instant;
+            let began = tier.env.now().instant;
             let bytes = match &index.source {
                 Some(source) => Some(this.read_inherited(run, &index.chunks, source, chunk).await?),
                 None => tier.store.get(&key).await?,
             };
-            tier.reads.record(began, tier.now().instant);
+            tier.reads.record(began, tier.env.now().instant);
             let saved = tier.on_disk(this.partition.disk(), Work::Serve, move || {
                 let bytes = bytes.filter(|bytes| index.source.is_some() || chunk.matches(bytes));
                 this.save(&format!("{run}_{}_{}", chunk.end, chunk.crc), &bytes.ok_or(Failure::Damaged(key))?)

@@ -83,14 +83,9 @@ impl Tiered {
                 OffsetSpec::Time(from) => Search { from, wants_highest: false, found: None },
                 _ => Search { from: local.timestamp.max(Timestamp(0)), wants_highest: true, found: None },
             };
-            Ok(self.search_offloaded(&offloaded, search).await?.map_or(
-                local,
-                |TimestampOffset { offset, timestamp }| ListedOffset {
-                    offset,
-                    timestamp,
-                    epoch: offloaded.epochs.epoch_of(offset).unwrap_or(LeaderEpoch::NONE),
-                },
-            ))
+            let Some(found) = self.search_offloaded(&offloaded, search).await? else { return Ok(local) };
+            let epoch = offloaded.epochs.epoch_of(found.offset).unwrap_or(LeaderEpoch::NONE);
+            Ok(ListedOffset { offset: found.offset, timestamp: found.timestamp, epoch })
         };
         let deadline = self.tier.env.disks.sleep(self.tier.config(|config| config.search_timeout));
         // The request's own timeout drops this future.

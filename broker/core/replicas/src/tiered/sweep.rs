@@ -108,7 +108,7 @@ impl Tier {
         }
         let are_elsewhere = config.tiered.as_ref().is_some_and(|tiered| tiered.parcels_location.is_some());
         if are_elsewhere || names.iter().any(|name| name == ottla_parcels::FOLDER) {
-            diskless::sweep(self.store.as_ref(), &self.root, self.now().wall).await?;
+            diskless::sweep(self.store.as_ref(), &self.root, self.env.now().wall).await?;
         }
         swept
     }
@@ -124,7 +124,7 @@ impl Tier {
             // A broker has just written the mark, so the next sweep decides.
             None if mark.is_none() && names.iter().any(|name| name == MARK) => false,
             // Existing topics can lack a mark too: older builds write some objects without it.
-            None => self.env.view.is_current(self.now().instant) && self.env.view.image().topics.get(id).is_none(),
+            None => self.env.view.is_current(self.env.now().instant) && self.env.view.image().topics.get(id).is_none(),
         };
         if !is_deleted {
             return Ok(());

@@ -50,7 +50,7 @@ impl Tier {
                 waiting.into_iter().chain(new).for_each(|one| one.enqueue(queue));
                 let missing = queue.lock().add_workers(workers_max);
                 for _ in 0..missing {
-                    self.env.disks.runtime().spawn(Box::pin(Arc::clone(&self).take_turns(Arc::clone(queue))));
+                    self.env.spawn(Arc::clone(&self).take_turns(Arc::clone(queue)));
                 }
             }
             self.env.disks.sleep(interval).await;
@@ -61,7 +61,7 @@ impl Tier {
         let next = || queue.lock().pop();
         while let Some(tiered) = next() {
             let _turn = Arc::clone(&self.turns);
-            let now = self.now();
+            let now = self.env.now();
             let log_end = tiered.partition.status().log_end;
             if tiered.take_turn(self.env.wall_clock.is_trusted(now).then_some(now.wall)).await {
                 tiered.enqueue(&queue);

@@ -36,22 +36,14 @@ impl Tiered {
             );
             succeeds("find the records in", inherited.map(|more| has_more = more));
         }
-        succeeds(
-            "apply retention to",
-            self.on_disk(move |this| {
-                this.with_log(|log| {
-                    this.measure_copy_lag(log);
-                    this.advance_start(log, wall, is_complete)
-                })
-            })
-            .await,
-        );
+        let retained = self.on_log(move |this, log| {
+            this.measure_copy_lag(log);
+            this.advance_start(log, wall, is_complete)
+        });
+        succeeds("apply retention to", retained.await);
         if leads {
-            let deleted = self.delete_before_start().await;
-            succeeds(
-                "delete from",
-                deleted.inspect_err(|failure| self.count_failure(RemoteCount::FailedDeletions, failure)),
-            );
+            let count = |failure: &Failure| self.count_failure(RemoteCount::FailedDeletions, failure);
+            succeeds("delete from", self.delete_before_start().await.inspect_err(count));
             succeeds("save the state in", self.share_state(epoch).await);
         }
         if !tiering.is_enabled || tiering.is_copy_disabled {
@@ -86,7 +78,7 @@ impl Tiered {
 
     /// Gives up the offloaded records that have expired or were deleted. Followers learn of retention from their leader.
     fn advance_start(&self, log: &mut Log, wall: Option<Timestamp>, is_complete: bool) -> Result<(), Failure> {
-        if !self.partition.may_remove(&self.tier.env.view, self.tier.now().instant) {
+        if !self.partition.may_remove(&self.tier.env.view, self.tier.env.now().instant) {
             return Ok(log.advance_log_start(self.remote.catalog().deleted_end(&committed(log)))?);
         }
         let (catalog, settings) = (self.remote.catalog(), self.partition.settings.load());

@@ -25,7 +25,7 @@ impl Trash {
     /// Starts the task, unless it runs.
     pub(super) fn start_announcing(self: &Arc<Self>) {
         if !self.is_announcing.swap(true, Ordering::AcqRel) {
-            self.env.disks.runtime().spawn(Box::pin(Arc::clone(self).keep_announcing()));
+            self.env.spawn(Arc::clone(self).keep_announcing());
         }
     }
 

@@ -137,13 +137,9 @@ impl Inventory {
 
     /// Returns the stray folders with their topics.
     fn strays(&self) -> Result<Vec<(TopicId, String)>, FileError> {
-        let known = self.strays.lock().clone();
-        let strays = known.map_or_else(|| self.find_strays(), Ok)?;
-        *self.strays.lock() = Some(strays.clone());
-        Ok(strays)
-    }
-
-    fn find_strays(&self) -> Result<Vec<(TopicId, String)>, FileError> {
+        if let Some(known) = &*self.strays.lock() {
+            return Ok(known.clone());
+        }
         let mut strays = Vec::new();
         for entry in self.files.list(&self.path)? {
             if entry.is_folder
@@ -153,6 +149,7 @@ impl Inventory {
                 strays.push((id, entry.name));
             }
         }
+        *self.strays.lock() = Some(strays.clone());
         Ok(strays)
     }
 }
