@@ -80,6 +80,18 @@ fn idle_producers_make_room_and_no_batch_overtakes_a_refused_one() {
 }
 
 #[test]
+fn no_batch_overtakes_a_refused_one_when_its_producers_grant_is_released() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut world = start(folder.path(), "");
+    let refused = flood(&mut world, 10);
+    world.pass(19 * MINUTE);
+    assert_eq!(send(&mut world, "heavy", refused, 1).0, RETRY);
+    // The next check for expired producers releases the grant, because the log does not know its producer.
+    world.pass(11 * MINUTE);
+    assert_eq!([1, 0, 1].map(|sequence| send(&mut world, "heavy", refused, sequence).0), [RETRY, OK, OK]);
+}
+
+#[test]
 fn a_flood_does_not_make_another_partition_forget_its_producer() {
     let folder = tempfile::tempdir().unwrap();
     let mut world = start(folder.path(), "");

@@ -195,7 +195,7 @@ impl ProducerOrder {
 #[cfg(test)]
 mod tests {
     use ottla_records::{BatchBuilder, BatchOptions};
-    use ottla_vocabulary::Timestamp;
+    use ottla_vocabulary::{Timestamp, TopicName};
 
     use super::*;
 
@@ -210,13 +210,31 @@ mod tests {
         assert!(doubted.has_room(now + REMEMBERED));
     }
 
+    fn header(producer: i64, sequence: i32) -> BatchHeader {
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.push(Timestamp(0), None, None, &[]);
+        let plain = BatchHeader::parse(&builder.finish().unwrap()).unwrap();
+        BatchHeader {
+            producer_id: ProducerId(producer),
+            producer_epoch: ProducerEpoch(0),
+            base_sequence: Sequence(sequence),
+            ..plain
+        }
+    }
+
+    #[test]
+    fn no_batch_overtakes_a_refused_one_when_the_table_of_doubts_is_full() {
+        let (order, now) = (ProducerOrder::new(&Arc::default()), Instant::default());
+        let partition = TopicPartition::new(TopicName::new("flights").unwrap(), PartitionIndex(0));
+        let passes = |producer, sequence| order.demand_retry(&header(producer, sequence), &partition, now, now).is_ok();
+        assert!((0..REFUSALS_MAX as i64).all(|producer| !passes(producer, 1)));
+        assert!(passes(REFUSALS_MAX as i64, 1), "a doubt about this producer would evict another");
+        assert_eq!([2, 0, 1, 2].map(|sequence| passes(0, sequence)), [false, true, true, true]);
+    }
+
     #[test]
     fn a_refusal_ends_when_the_opening_batches_of_all_topics_are_appended() {
-        let (producer_id, producer_epoch, base_sequence) = (ProducerId(7), ProducerEpoch(0), Sequence(0));
-        let mut builder =
-            BatchBuilder::new(BatchOptions { producer_id, producer_epoch, base_sequence, ..BatchOptions::default() });
-        builder.push(Timestamp(0), None, None, &[]);
-        let first = BatchHeader::parse(&builder.finish().unwrap()).unwrap();
+        let first = header(7, 0);
         let (refused, index, now) = (ProducerOrder::new(&Arc::default()), PartitionIndex(0), Instant::default());
         let openings = ["a", "b"].map(|topic| OpeningBatch::of(&first, topic, Uuid::ZERO, index).unwrap());
         for opening in openings {
