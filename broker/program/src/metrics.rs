@@ -173,7 +173,7 @@ impl Open {
             controller::render_cluster(page, &measures);
             controller::render_controller(page, node, &measures);
         }
-        controller::render_quorum(page, &measures, node.controller.quorum_traffic());
+        controller::render_quorum(page, &measures, node.controller.quorum_peers.traffic());
         controller::render_log(page, node);
         self.render_requests(page, &measures, runtime);
         self.render_connections(page);

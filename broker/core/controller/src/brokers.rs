@@ -82,8 +82,20 @@ impl Controller {
         request: &BrokerHeartbeatRequest<'_>,
         now: Now,
     ) -> Replied<HeartbeatReply> {
-        let decided = self.handle_heartbeat(config, request, now);
-        (decided, self.commit_point())
+        let Some(Leading { state, sessions, .. }) = &mut self.leading else {
+            return (Err(Refusal::of(ErrorCode::NotController)), self.commit_point());
+        };
+        let (broker, epoch) = (NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
+        sessions.on_heartbeat(state.image(), broker, epoch, Offset(request.current_metadata_offset), now.instant);
+        sessions.on_disk_used(broker, epoch, request.disk_used_percent);
+        sessions.on_memory_limit(broker, epoch, request.memory_limit);
+        let context = context_of(state, sessions, config, &self.cluster_id, self.voters.latest().kraft_version);
+        let decision = decide_heartbeat(context, sessions, request);
+        self.append_in_parts(&decision.records, now);
+        if decision.reply.as_ref().is_ok_and(|reply| reply.should_shut_down) {
+            self.forget(broker);
+        }
+        (decision.reply, self.commit_point())
     }
 
     /// Records the connection on which a broker's heartbeat has arrived.
@@ -190,28 +202,6 @@ impl Controller {
     fn is_unfenced(&self, broker: NodeId) -> bool {
         let registered = self.leading.as_ref().and_then(|leading| leading.state.image().cluster.broker(broker));
         registered.is_some_and(|broker| !broker.fenced)
-    }
-
-    fn handle_heartbeat(
-        &mut self,
-        config: &BrokerConfig,
-        request: &BrokerHeartbeatRequest<'_>,
-        now: Now,
-    ) -> Result<HeartbeatReply, Refusal> {
-        let Some(Leading { state, sessions, .. }) = &mut self.leading else {
-            return Err(Refusal::of(ErrorCode::NotController));
-        };
-        let (broker, epoch) = (NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
-        sessions.on_heartbeat(state.image(), broker, epoch, Offset(request.current_metadata_offset), now.instant);
-        sessions.on_disk_used(broker, epoch, request.disk_used_percent);
-        sessions.on_memory_limit(broker, epoch, request.memory_limit);
-        let context = context_of(state, sessions, config, &self.cluster_id, self.voters.latest().kraft_version);
-        let decision = decide_heartbeat(context, sessions, request);
-        self.append_in_parts(&decision.records, now);
-        if decision.reply.as_ref().is_ok_and(|reply| reply.should_shut_down) {
-            self.forget(broker);
-        }
-        decision.reply
     }
 
     /// Ends a broker's session, unless the records of the last decision could not be written.

@@ -21,12 +21,8 @@ const TIMEOUT_MS: i32 = 30_000;
 
 impl ControllerThread {
     /// Asks the active controller once to create topics. Failures are only logged, because callers look at the image.
-    pub async fn create_topics(self: &Arc<Self>, topics: Vec<CreatableTopic<'static>>) {
-        self.create_topics_for(None, topics).await;
-    }
-
-    /// Like [`ControllerThread::create_topics`]. Only this node's own controller learns the author; another one names this node.
-    pub async fn create_topics_for(self: &Arc<Self>, author: Option<Author>, topics: Vec<CreatableTopic<'static>>) {
+    /// Only this node's own controller learns the author; another one names this node.
+    pub async fn create_topics(self: &Arc<Self>, author: Option<Author>, topics: Vec<CreatableTopic<'static>>) {
         let request =
             CreateTopicsRequest { topics: topics.clone().into(), timeout_ms: TIMEOUT_MS, validate_only: false };
         let decide = move |controller: &mut Controller, config: &BrokerConfig, _: &_, now| {

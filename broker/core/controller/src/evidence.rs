@@ -15,9 +15,9 @@ use ottla_vocabulary::{LeaderEpoch, Offset};
 const COMMITTED: &str = "ottla-committed";
 const COMMITTED_BYTES: usize = 16;
 /// Marks the log of a controller that began empty, until it has caught up.
-const NEW: &str = "ottla-new";
+pub(crate) const NEW: &str = "ottla-new";
 /// Marks a log with committed records that a leader lacked, until it has caught up with another.
-const DIVERGED: &str = "ottla-diverged";
+pub(crate) const DIVERGED: &str = "ottla-diverged";
 
 /// The files of one metadata log.
 #[derive(Debug)]
@@ -67,20 +67,8 @@ impl Evidence {
         }
     }
 
-    pub(crate) fn is_new(&self) -> bool {
-        self.marks.contains(&NEW)
-    }
-
-    pub(crate) fn is_diverged(&self) -> bool {
-        self.marks.contains(&DIVERGED)
-    }
-
-    pub(crate) fn mark_new(&mut self) -> Result<(), FileError> {
-        self.mark(NEW)
-    }
-
-    pub(crate) fn mark_diverged(&mut self) -> Result<(), FileError> {
-        self.mark(DIVERGED)
+    pub(crate) fn is_marked(&self, name: &'static str) -> bool {
+        self.marks.contains(&name)
     }
 
     /// Removes the marks, because the log has caught up with a leader. A mark that stays is removed after the next start.
@@ -93,8 +81,8 @@ impl Evidence {
         }
     }
 
-    fn mark(&mut self, name: &'static str) -> Result<(), FileError> {
-        if !self.marks.contains(&name) {
+    pub(crate) fn mark(&mut self, name: &'static str) -> Result<(), FileError> {
+        if !self.is_marked(name) {
             self.files.create(&self.folder.join(name))?.sync()?;
             self.files.sync_folder(&self.folder)?;
             self.marks.push(name);

@@ -349,8 +349,7 @@ impl Controller {
         now: Now,
     ) -> Result<(), MetadataLogError> {
         let read = ottla_metadata::snapshot::read_quorum(bytes);
-        let quorum =
-            read.map_err(|error| MetadataLogError::Damaged(self.log.folder().to_owned(), error.to_string()))?;
+        let quorum = read.map_err(|error| MetadataLogError::Damaged(self.log.folder.clone(), error.to_string()))?;
         self.log.continue_after(id, now)?;
         if let Some(record) = &quorum.voters {
             let since = Offset(id.end.0 - 1);

@@ -18,7 +18,7 @@ use ottla_vocabulary::{Duration, Instant, Offset};
 use ottla_wire::Records;
 use ottla_wire::fetch_response::PartitionData;
 
-use crate::{Controller, MetadataLogError};
+use crate::{Controller, MetadataLogError, evidence};
 
 /// The most that the time between two responses of an outdated leader counts. It may have been frozen meanwhile.
 const GAP_MAX: Duration = Duration::from_secs(1);
@@ -110,7 +110,7 @@ impl Controller {
 
     /// Stops this controller, because its leader lacks committed records. Returns the reason.
     pub(crate) fn diverge(&mut self) -> MetadataLogError {
-        if let Err(error) = self.log.evidence.mark_diverged() {
+        if let Err(error) = self.log.evidence.mark(evidence::DIVERGED) {
             tracing::error!("cannot mark the metadata log as diverged: {error}");
         }
         let error = MetadataLogError::Diverged(self.log.committed().offset);

@@ -194,7 +194,7 @@ impl Controller {
         let base = self.log.end_offset();
         let batch =
             encode_epoch_start(own, &start.voters, &start.granting, voters.as_ref(), base, start.epoch, now.wall)
-                .map_err(|error| MetadataLogError::Damaged(self.log.folder().to_owned(), error.to_string()))?;
+                .map_err(|error| MetadataLogError::Damaged(self.log.folder.clone(), error.to_string()))?;
         self.log.append(&batch, start.epoch, now)?;
         if let Some(voters) = voters {
             if self.voters.latest().kraft_version < 1 {
@@ -256,9 +256,9 @@ impl Controller {
         if let Some(id) = self.log.latest_snapshot_id().filter(|id| state.image().end < id.end) {
             let bytes = self.log.read_snapshot(id)?.unwrap_or_default();
             let read = ottla_metadata::snapshot::read_snapshot(id, &bytes);
-            state = read.map_err(|error| MetadataLogError::Damaged(self.log.folder().to_owned(), error.to_string()))?.0;
+            state = read.map_err(|error| MetadataLogError::Damaged(self.log.folder.clone(), error.to_string()))?.0;
         }
-        self.log.replay(&mut state, end, &mut |_, _| {})?;
+        self.log.replay(&mut state, end)?;
         Ok(state)
     }
 

@@ -43,7 +43,6 @@ mod thread;
 mod voters;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use ottla_audit::Author;
@@ -63,6 +62,7 @@ pub use self::audit::Changes;
 pub use self::brokers::Replied;
 pub use self::client::OWN_TIMEOUT;
 pub use self::create_topics::log_creation_failures;
+use self::evidence::{DIVERGED, NEW};
 use self::heartbeat_connections::HeartbeatConnections;
 use self::history::OutdatedLeader;
 pub use self::membership::VoterChange;
@@ -167,24 +167,19 @@ struct Leading {
     static_voters: BTreeMap<NodeId, ReplicaKey>,
 }
 
-/// The arguments of [`Controller::open`].
-pub(crate) struct ControllerSetup<'a> {
-    pub(crate) config: &'a BrokerConfig,
-    pub(crate) cluster_id: String,
-    pub(crate) key: ReplicaKey,
-    pub(crate) log: MetadataLog,
-    pub(crate) view: Arc<ClusterView>,
-    pub(crate) entropy: Arc<Entropy>,
-    /// The records of `bootstrap.checkpoint`, if an older Kafka wrote that file.
-    pub(crate) older_bootstrap: Option<Vec<Record>>,
-}
-
 impl Controller {
     /// Reads the voter set from the log and joins the quorum. A sole voter is the leader when this returns.
-    pub(crate) fn open(setup: ControllerSetup<'_>, now: Now) -> Result<Controller, MetadataLogError> {
-        let ControllerSetup { config, cluster_id, key, mut log, view, entropy, older_bootstrap } = setup;
+    /// `bootstrap` has the records of `bootstrap.checkpoint`, if an older Kafka wrote that file.
+    pub(crate) fn open(
+        key: ReplicaKey,
+        mut log: MetadataLog,
+        mut bootstrap: Vec<Record>,
+        view: Arc<ClusterView>,
+        entropy: Arc<Entropy>,
+        now: Now,
+    ) -> Result<Controller, MetadataLogError> {
+        let config = &*view.config();
         let own = own_voter(config, key);
-        let mut bootstrap = older_bootstrap.unwrap_or_default();
         let voters = open_voters(&mut log, &mut bootstrap, static_voters(config, &own))?;
         let timeouts = Timeouts {
             election: config.quorum.election_timeout,
@@ -192,14 +187,14 @@ impl Controller {
             election_backoff_max: config.quorum.election_backoff_max,
         };
         // A broker forgets the epoch of a leader with another history, which restored controllers may never reach.
-        let stored = log.election_state()?.filter(|_| config.roles.controller || !log.evidence.is_diverged());
+        let stored = log.election_state()?.filter(|_| config.roles.controller || !log.evidence.is_marked(DIVERGED));
         let electorate = voters.latest().voters.clone();
         if config.roles.controller && log.end_offset() == Offset::ZERO && !electorate.is_only(&key) {
-            log.evidence.mark_new()?;
+            log.evidence.mark(NEW)?;
         }
         let (quorum, actions) = Quorum::open(own, timeouts, electorate, stored, now, entropy.draw() as u32, &log);
         let mut controller = Controller {
-            cluster_id,
+            cluster_id: view.identity.cluster_id.clone(),
             last_leader: quorum.leader(),
             quorum,
             first_high_watermark: None,
@@ -255,19 +250,6 @@ impl Controller {
         Some(decide(self.context(leading, config), &mut || self.entropy.draw()))
     }
 
-    pub(crate) fn leader(&self) -> Option<NodeId> {
-        self.quorum.leader()
-    }
-
-    /// Returns the ids of the current voters.
-    fn voter_ids(&self) -> Vec<NodeId> {
-        self.voters.latest().voters.iter().map(|voter| voter.key.id).collect()
-    }
-
-    pub(crate) fn quorum(&self) -> &Quorum {
-        &self.quorum
-    }
-
     fn address(&self, host: &str, port: u16) -> Address {
         Address { listener: self.listener.clone(), host: host.to_owned(), port }
     }
@@ -295,38 +277,10 @@ impl Controller {
         }
     }
 
-    pub(crate) fn log_start(&self) -> Offset {
-        self.log.start_offset()
-    }
-
-    pub(crate) fn log_end(&self) -> Offset {
-        self.log.end_offset()
-    }
-
-    pub(crate) fn log_bytes(&self) -> u64 {
-        self.log.bytes()
-    }
-
     /// Returns whether this node has everything that the cluster had committed when the node started. Acting on older
     /// metadata would delete replicas that are still needed.
     pub(crate) fn has_caught_up(&self) -> bool {
         self.first_high_watermark.is_some_and(|first| first <= self.log.high_watermark())
-    }
-
-    pub(crate) fn high_watermark(&self) -> Offset {
-        self.log.high_watermark()
-    }
-
-    pub(crate) fn bytes_since_snapshot(&self) -> u64 {
-        self.log.bytes_since_snapshot()
-    }
-
-    pub(crate) fn latest_snapshot(&self) -> Option<SnapshotId> {
-        self.log.latest_snapshot_id()
-    }
-
-    pub(crate) fn log_folder(&self) -> PathBuf {
-        self.log.folder().to_owned()
     }
 
     /// Returns the quorum state for a snapshot that ends at `end`.
@@ -347,15 +301,12 @@ impl Controller {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Instant> {
-        let sessions = self.leading.as_ref().and_then(|leading| leading.sessions.next_expiry());
-        let sessions = sessions.map(|expiry| expiry.max(self.fencing_paused_until));
-        let balance = self.leading.as_ref().and_then(|leading| leading.balance_at);
-        let sweep = self.leading.as_ref().and_then(|leading| leading.sweep_at);
-        let unclean = self.leading.as_ref().map(|leading| leading.unclean_at);
-        let resignation = self.leading.as_ref().and_then(|leading| leading.resign_at);
-        let others = [self.flush_paused_until, sessions, balance, unclean, sweep, resignation];
+        let of_leader = self.leading.iter().flat_map(|leading| {
+            let fencing = leading.sessions.next_expiry().map(|expiry| expiry.max(self.fencing_paused_until));
+            [fencing, leading.balance_at, Some(leading.unclean_at), leading.sweep_at, leading.resign_at]
+        });
         let election = self.quorum.next_timeout().filter(|_| self.failure.is_none());
-        election.into_iter().chain(others.into_iter().flatten()).min()
+        of_leader.chain([election, self.flush_paused_until]).flatten().min()
     }
 
     /// Returns the log position that the latest decision depends on, or why it was not appended.
@@ -365,11 +316,6 @@ impl Controller {
             None if self.failure.is_some() => Err(ErrorCode::NotController),
             None => Ok(CommitPoint { until: self.log.end_offset(), term: self.term }),
         }
-    }
-
-    /// Syncs and closes the log.
-    pub(crate) fn close(self, now: Now) -> Result<(), ottla_commit_log::FileError> {
-        self.log.close(now)
     }
 
     /// Returns the context for decisions.
@@ -402,7 +348,7 @@ fn open_voters(
     bootstrap: &mut Vec<Record>,
     configured: Voters,
 ) -> Result<VoterHistory, MetadataLogError> {
-    let folder = log.folder().to_owned();
+    let folder = log.folder.clone();
     let damaged = |error: String| MetadataLogError::Damaged(folder.clone(), error);
     let mut history = VoterHistory::beginning_with(Offset::NONE, 0, configured);
     if let Some(bytes) = log.read_snapshot(SnapshotId::BOOTSTRAP)? {

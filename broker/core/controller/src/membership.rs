@@ -86,12 +86,7 @@ impl Controller {
         let (joining, leaving) = match change {
             VoterChange::Leave(key) => {
                 check_key(*key)?;
-                if !voters.contains(key) {
-                    return refuse(
-                        ErrorCode::VoterNotFound,
-                        format!("{} is not a voter with this directory id", key.id),
-                    );
-                }
+                check_voter(voters, key)?;
                 if voters.len() == 1 {
                     // Not Kafka's VOTER_NOT_FOUND, which a caller takes to mean that the voter is gone.
                     return refuse(ErrorCode::InvalidRequest, format!("{} is the only voter", key.id));
@@ -113,12 +108,7 @@ impl Controller {
                 self.check_listeners(key, &voter.endpoints)?;
                 let levels = (voter.kraft_version_min, voter.kraft_version_max);
                 check_levels(key, levels, electorate.kraft_version)?;
-                if !voters.contains(&key) {
-                    return refuse(
-                        ErrorCode::VoterNotFound,
-                        format!("{} is not a voter with this directory id", key.id),
-                    );
-                }
+                check_voter(voters, &key)?;
                 (Some(voter.clone()), Some(key.id))
             }
         };
@@ -202,6 +192,13 @@ fn check_key(key: ReplicaKey) -> Result<(), Refusal> {
         return Ok(());
     }
     Err(Refusal::new(ErrorCode::InvalidRequest, "a voter needs a node id that is not negative, and a directory id"))
+}
+
+fn check_voter(voters: &Voters, key: &ReplicaKey) -> Result<(), Refusal> {
+    if voters.contains(key) {
+        return Ok(());
+    }
+    Err(Refusal::new(ErrorCode::VoterNotFound, format!("{} is not a voter with this directory id", key.id)))
 }
 
 fn check_levels(key: ReplicaKey, (min, max): (i16, i16), level: i16) -> Result<(), Refusal> {

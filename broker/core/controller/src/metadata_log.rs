@@ -19,7 +19,7 @@ use ottla_quorum::{ElectionState, LogEnd, LogView};
 use ottla_records::{BatchHeader, BatchView, Decompressor, batches};
 use ottla_vocabulary::{LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition, Uuid};
 
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, NEW};
 use crate::snapshot_file::{SnapshotFile, is_unfinished, remove_unfinished};
 
 /// The file that holds the quorum's persistent election state.
@@ -64,15 +64,15 @@ pub enum MetadataLogError {
 /// The metadata log and its snapshots.
 #[derive(Debug)]
 pub(crate) struct MetadataLog {
-    files: Arc<dyn Files>,
-    folder: PathBuf,
+    pub(crate) files: Arc<dyn Files>,
+    pub(crate) folder: PathBuf,
     log: Log,
     /// Sorted by end offset, without the bootstrap snapshot.
     snapshots: Vec<SnapshotId>,
     /// The snapshot whose transfer began last. Its unfinished file may still exist.
     fetched: Option<SnapshotId>,
     /// The bytes appended since the latest snapshot. After a restart it starts at the size of the log.
-    bytes_since_snapshot: u64,
+    pub(crate) bytes_since_snapshot: u64,
     /// The highest known high watermark, also of earlier processes. The log's own starts low, until a leader confirms it.
     committed: LogEnd,
     pub(crate) evidence: Evidence,
@@ -303,10 +303,6 @@ impl MetadataLog {
         }
     }
 
-    pub(crate) fn bytes_since_snapshot(&self) -> u64 {
-        self.bytes_since_snapshot
-    }
-
     /// Registers a new snapshot. Keeps the latest `retained`, and deletes the segments that the oldest of them covers.
     pub(crate) fn on_snapshot(&mut self, id: SnapshotId, retained: usize, now: Now) -> Result<(), FileError> {
         self.bytes_since_snapshot = 0;
@@ -376,40 +372,23 @@ impl MetadataLog {
     }
 
     /// Replays the log from the end of `metadata` up to `bound`.
-    pub(crate) fn replay(
-        &mut self,
-        metadata: &mut Metadata,
-        bound: Offset,
-        on_control: &mut dyn FnMut(Offset, Control),
-    ) -> Result<(), MetadataLogError> {
+    pub(crate) fn replay(&mut self, metadata: &mut Metadata, bound: Offset) -> Result<(), MetadataLogError> {
         while metadata.image().end < bound {
             let Some(span) = self.read(metadata.image().end, bound, READ_BYTES)? else { break };
-            replay_span(metadata, &span.read()?, &self.folder, on_control)?;
+            replay_span(metadata, &span.read()?, &self.folder)?;
         }
         Ok(())
-    }
-
-    pub(crate) fn files(&self) -> &Arc<dyn Files> {
-        &self.files
-    }
-
-    pub(crate) fn folder(&self) -> &Path {
-        &self.folder
     }
 }
 
 /// Replays whole batches.
-pub(crate) fn replay_span(
-    metadata: &mut Metadata,
-    bytes: &[u8],
-    folder: &Path,
-    on_control: &mut dyn FnMut(Offset, Control),
-) -> Result<(), MetadataLogError> {
+pub(crate) fn replay_span(metadata: &mut Metadata, bytes: &[u8], folder: &Path) -> Result<(), MetadataLogError> {
     let damaged = |error: String| MetadataLogError::Damaged(folder.to_owned(), error);
     let mut decompressor = Decompressor::new();
     for batch in batches(bytes) {
         let batch = batch.map_err(|error| damaged(error.to_string()))?;
-        replay_batch(metadata, &batch, &mut decompressor, on_control).map_err(|error| damaged(error.to_string()))?;
+        replay_batch(metadata, &batch, &mut decompressor, &mut |_, _| {})
+            .map_err(|error| damaged(error.to_string()))?;
     }
     Ok(())
 }
@@ -451,7 +430,7 @@ impl LogView for MetadataLog {
     }
 
     fn is_new(&self) -> bool {
-        self.evidence.is_new()
+        self.evidence.is_marked(NEW)
     }
 }
 

@@ -79,12 +79,6 @@ pub struct ControllerMeters {
     pub snapshot_nanos: AtomicU64,
 }
 
-impl ControllerMeters {
-    pub(crate) fn on_abandoned(&self) {
-        self.abandoned.fetch_add(1, Ordering::Relaxed);
-    }
-}
-
 /// The end offset and the append time of a leader's batches that are not committed yet.
 #[derive(Debug, Default)]
 pub(crate) struct Uncommitted(VecDeque<(Offset, Instant)>);

@@ -16,7 +16,7 @@ use ottla_waiting::{Disks, Entropy};
 
 use crate::evidence::has_diverged;
 use crate::metadata_log::{MetadataLog, metadata_partition};
-use crate::{Controller, ControllerSetup, ControllerThread, MetadataLogError};
+use crate::{Controller, ControllerThread, MetadataLogError};
 
 impl ControllerThread {
     /// Opens the metadata log in a formatted directory, and joins the quorum. May block on the disk.
@@ -39,16 +39,11 @@ impl ControllerThread {
             );
             set_diverged_log_aside(files.as_ref(), directory.path(), entropy.uuid())?;
         }
-        let setup = ControllerSetup {
-            config: &config,
-            cluster_id: view.identity.cluster_id.clone(),
-            key: ReplicaKey::new(view.identity.node_id, directory_id),
-            log: MetadataLog::open(files, directory, metadata_settings(&config), now)?,
-            view: Arc::clone(&view),
-            entropy,
-            older_bootstrap: older_bootstrap(files.as_ref(), directory.path())?,
-        };
-        Ok(ControllerThread::new(Controller::open(setup, now)?, view, peers, disks))
+        let key = ReplicaKey::new(view.identity.node_id, directory_id);
+        let log = MetadataLog::open(files, directory, metadata_settings(&config), now)?;
+        let bootstrap = older_bootstrap(files.as_ref(), directory.path())?;
+        let controller = Controller::open(key, log, bootstrap, Arc::clone(&view), entropy, now)?;
+        Ok(ControllerThread::new(controller, view, peers, disks))
     }
 }
 
@@ -70,11 +65,11 @@ fn set_diverged_log_aside(files: &dyn Files, directory: &Path, unique: Uuid) -> 
 const BOOTSTRAP: &str = "bootstrap.checkpoint";
 const BOOTSTRAP_BYTES_MAX: u64 = 16 << 20;
 
-fn older_bootstrap(files: &dyn Files, directory: &Path) -> Result<Option<Vec<Record>>, MetadataLogError> {
+fn older_bootstrap(files: &dyn Files, directory: &Path) -> Result<Vec<Record>, MetadataLogError> {
     let path = directory.join(BOOTSTRAP);
-    let Some(bytes) = read_whole(files, &path, BOOTSTRAP_BYTES_MAX)? else { return Ok(None) };
+    let Some(bytes) = read_whole(files, &path, BOOTSTRAP_BYTES_MAX)? else { return Ok(Vec::new()) };
     match ottla_metadata::bootstrap::read_bootstrap(&bytes) {
-        Ok((records, _)) => Ok(Some(records)),
+        Ok((records, _)) => Ok(records),
         Err(error) => Err(MetadataLogError::Damaged(path, error.to_string())),
     }
 }

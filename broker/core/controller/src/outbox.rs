@@ -62,11 +62,6 @@ impl Controller {
             content,
         });
     }
-
-    /// Takes the queued requests.
-    pub(crate) fn take_outbox(&mut self) -> Vec<VoterRequest> {
-        std::mem::take(&mut self.outbox)
-    }
 }
 
 impl ControllerThread {

@@ -165,12 +165,6 @@ impl Controller {
         if size <= position { Err(ErrorCode::PositionOutOfRange) } else { Ok(SnapshotPiece { bytes, size }) }
     }
 
-    /// Reads committed records from an offset, for this node's broker. Returns `None` if the read fails.
-    pub(crate) fn read_committed(&mut self, from: Offset, bytes_max: u32) -> Option<Span> {
-        let committed = self.log.high_watermark();
-        self.log.read(from, committed, bytes_max).ok().flatten()
-    }
-
     /// Reads the latest snapshot, for a broker that is starting or has fallen behind the log start.
     pub(crate) fn snapshot(&self) -> Result<Option<(SnapshotId, Vec<u8>)>, ottla_commit_log::FileError> {
         let Some(id) = self.log.latest_snapshot_id() else { return Ok(None) };

@@ -35,7 +35,7 @@ impl ControllerThread {
         // Every controller logs a change, because the active one may end before the commit. A start repeats no lines.
         let logs = self.view.config().roles.controller && metadata.image().end != Offset::ZERO && Trail::is_logged();
         // A new process has replayed nothing, and one that was paused may need records that are now only in a snapshot.
-        let log_start = self.act(|controller, _, _| controller.log_start());
+        let log_start = self.act(|controller, _, _| controller.log.start_offset());
         if metadata.image().end == Offset::ZERO || log_start.is_some_and(|start| metadata.image().end < start) {
             self.load_snapshot(metadata)?;
         }
@@ -46,7 +46,7 @@ impl ControllerThread {
             if logs {
                 replay_logged(metadata, &span.read()?)?;
             } else {
-                replay_span(metadata, &span.read()?, folder, &mut |_, _| {})?;
+                replay_span(metadata, &span.read()?, folder)?;
             }
         }
         Ok(())
@@ -55,8 +55,8 @@ impl ControllerThread {
     /// Reads committed records from an offset. Returns `None` if there are none, and `Some(None)` if the read fails.
     pub(crate) fn read_metadata(self: &Arc<Self>, from: Offset) -> Option<Option<Span>> {
         let read = self.act(|controller, _, _| {
-            let is_committed = from < controller.high_watermark();
-            is_committed.then(|| controller.read_committed(from, FETCH_BYTES))
+            let committed = controller.log.high_watermark();
+            (from < committed).then(|| controller.log.read(from, committed, FETCH_BYTES).ok().flatten())
         });
         read.flatten()
     }

@@ -22,7 +22,7 @@ impl Controller {
         validate_only: bool,
         now: Now,
     ) -> Option<Replied<()>> {
-        let ids = self.voter_ids();
+        let ids = Vec::from_iter(self.voters.latest().voters.iter().map(|voter| voter.key.id));
         let decision =
             self.decide(config, |cluster, _| decide_update_features(cluster, &ids, updates, validate_only))?;
         let level = self.voters.latest().kraft_version;

@@ -5,18 +5,18 @@
 //! which never waits for a disk.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_commit_log::FileError;
 use ottla_config::BrokerConfig;
 use ottla_config::memory::Part;
 use ottla_peers::network::Address;
-use ottla_peers::{ClusterView, PeerAnswer, PeerError, PeerTraffic, PeerVersions, Peers};
+use ottla_peers::{ClusterView, PeerVersions, Peers};
 use ottla_quorum::{Event, Quorum, Role};
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Now, Offset};
 use ottla_waiting::backlog::Backlog;
 use ottla_waiting::{BoxFuture, Disk, Disks, Due, Lock, OnCancel, Watched, Woken, Work, before, ranks};
-use ottla_wire::{ErrorCode, Message};
+use ottla_wire::ErrorCode;
 
 use crate::metrics::{ControllerMeters, QuorumMetrics};
 use crate::{CommitPoint, Controller};
@@ -81,9 +81,10 @@ pub struct ControllerThread {
     /// The mark is the log's high watermark.
     pub(crate) term: Watched<Term>,
     pub(crate) tail: Watched<Tail>,
-    pub(crate) peers: Arc<Peers>,
+    /// Sends requests to other nodes' controllers.
+    pub peers: Arc<Peers>,
     /// Sends and counts the quorum's own requests: fetches and elections.
-    pub(crate) quorum_peers: Peers,
+    pub quorum_peers: Peers,
     /// The timers and counters for metrics.
     pub meters: Arc<ControllerMeters>,
     /// The controller's next deadline.
@@ -105,7 +106,7 @@ impl ControllerThread {
         peers: Arc<Peers>,
         disks: Disks,
     ) -> Arc<ControllerThread> {
-        let term = Watched::new(ranks::PUBLISHED_STATE, controller.term(), controller.high_watermark());
+        let term = Watched::new(ranks::PUBLISHED_STATE, controller.term(), controller.log.high_watermark());
         let tail = Watched::new(ranks::PUBLISHED_STATE, controller.tail(), Offset::ZERO);
         let due = Due::new(controller.next_deadline());
         let meters = Arc::clone(&controller.meters);
@@ -155,11 +156,6 @@ impl ControllerThread {
         self.term.read(|term| term.metrics)
     }
 
-    /// Returns the traffic of this node's fetches of the metadata log and of its elections.
-    pub fn quorum_traffic(&self) -> PeerTraffic {
-        self.quorum_peers.traffic()
-    }
-
     /// Returns why the metadata log can no longer be written, if it cannot.
     pub fn failure(&self) -> Option<String> {
         self.term.read(|term| term.failure.clone())
@@ -178,19 +174,6 @@ impl ControllerThread {
             (term.failure.is_some() && is_alone).then_some(())
         };
         self.term.until(Offset::ZERO, is_cut_off).await;
-    }
-
-    /// Sends a request to another node's controller.
-    ///
-    /// # Errors
-    /// When no valid response arrives.
-    pub async fn forward<'a, Request: Message<'a>>(
-        &self,
-        to: &Address,
-        request: &Request,
-        timeout: Duration,
-    ) -> Result<PeerAnswer, PeerError> {
-        self.peers.send(to, request, timeout).await
     }
 
     /// Waits until an active controller is known.
@@ -236,7 +219,7 @@ impl ControllerThread {
         let place = is_for_client.then(|| Arc::clone(&self.queued_clients));
         let is_crowded = place.as_ref().is_some_and(|place| QUEUED_CLIENTS_MAX < Arc::strong_count(place) - 1);
         let meters = Arc::clone(&self.meters);
-        let abandoned = OnCancel::new(move || meters.on_abandoned());
+        let abandoned = OnCancel::new(move || _ = meters.abandoned.fetch_add(1, Ordering::Relaxed));
         self.disks.run_cancellable(METADATA_DISK, if is_crowded { Work::Decide } else { Work::Arrange }, move || {
             drop(place);
             abandoned.disarm();
@@ -263,15 +246,15 @@ impl ControllerThread {
         let (done, wants_flush, outbox, woken) = self.controller.with(|controller| {
             let controller = controller.as_mut()?;
             // A leader whose timer is overdue may have a successor. Fetches that waited as long must not restart it.
-            if controller.quorum().is_leader() {
+            if controller.quorum.is_leader() {
                 controller.run_quorum_timer(&config, now);
             }
             let done = act(controller, &config, now);
-            if let Some(end) = controller.quorum().reported_high_watermark().filter(|_| controller.is_active()) {
-                let led_at = controller.quorum().next_timeout().map(|_| now.instant);
+            if let Some(end) = controller.quorum.reported_high_watermark().filter(|_| controller.is_active()) {
+                let led_at = controller.quorum.next_timeout().map(|_| now.instant);
                 self.view.on_committed(end, led_at, now.instant);
             }
-            Some((done, controller.wants_flush(), controller.take_outbox(), self.show(controller)))
+            Some((done, controller.wants_flush(), std::mem::take(&mut controller.outbox), self.show(controller)))
         })?;
         drop(woken);
         for request in outbox {
@@ -292,7 +275,7 @@ impl ControllerThread {
             true => Woken::default(),
             false => self.tail.update_and_wake(|known| *known = tail).1,
         };
-        let (term, mark) = (controller.term(), controller.high_watermark());
+        let (term, mark) = (controller.term(), controller.log.high_watermark());
         let is_new = self.term.read(|known| {
             let is_same = known.number == term.number && known.failure == term.failure && known.active == term.active;
             !is_same || known.has_caught_up != term.has_caught_up
@@ -347,7 +330,7 @@ impl ControllerThread {
     /// Hands leadership over to another voter, if there is one, before this node stops.
     pub async fn resign(self: &Arc<Self>) {
         let is_active = self.submit(|controller, config, now| {
-            let (is_active, others) = (controller.is_active(), 1 < controller.quorum().voters().len());
+            let (is_active, others) = (controller.is_active(), 1 < controller.quorum.voters().len());
             if is_active && others {
                 controller.on_event(config, Event::Resign, now);
             }
@@ -367,7 +350,7 @@ impl ControllerThread {
         let this = Arc::clone(self);
         let closing = self.disks.later(METADATA_DISK, Work::Arrange, move || {
             let now = this.disks.runtime().now();
-            this.controller.with(Option::take).map_or(Ok(()), |controller| controller.close(now))
+            this.controller.with(Option::take).map_or(Ok(()), |controller| controller.log.close(now))
         });
         closing.await
     }
@@ -388,13 +371,13 @@ fn state_of(quorum: &Quorum) -> &'static str {
 
 impl Controller {
     fn tail(&self) -> Tail {
-        let follows = matches!(self.quorum().role(), Role::Follower(_));
-        let epoch_state = (self.leader(), self.quorum().epoch(), follows);
-        Tail { epoch_state, end: self.log_end(), high_watermark: self.known_commit() }
+        let follows = matches!(self.quorum.role(), Role::Follower(_));
+        let epoch_state = (self.quorum.leader(), self.quorum.epoch(), follows);
+        Tail { epoch_state, end: self.log.end_offset(), high_watermark: self.known_commit() }
     }
 
     fn active(&self) -> ActiveController {
-        let elsewhere = self.leader().filter(|leader| *leader != self.quorum().own_key().id);
+        let elsewhere = self.quorum.leader().filter(|leader| *leader != self.quorum.own_key().id);
         let address = elsewhere.and_then(|leader| self.leader_address(leader));
         match address {
             _ if self.is_active() => ActiveController::Here,
@@ -411,19 +394,19 @@ impl Controller {
             active: self.active(),
             has_caught_up: self.has_caught_up(),
             failure: self.failure.clone(),
-            kraft_version: self.voters.as_of(self.high_watermark()).kraft_version,
+            kraft_version: self.voters.as_of(self.log.high_watermark()).kraft_version,
             metrics: QuorumMetrics {
-                leader: self.leader(),
-                epoch: self.quorum().epoch().0,
+                leader: self.quorum.leader(),
+                epoch: self.quorum.epoch().0,
                 is_active: self.is_active(),
-                state: state_of(self.quorum()),
-                is_voter: self.quorum().is_voter(),
-                high_watermark: self.high_watermark(),
-                log_end: self.log_end(),
-                log_bytes: self.log_bytes(),
+                state: state_of(&self.quorum),
+                is_voter: self.quorum.is_voter(),
+                high_watermark: self.log.high_watermark(),
+                log_end: self.log.end_offset(),
+                log_bytes: self.log.bytes(),
                 timed_out_heartbeats: self.timed_out_heartbeats,
                 unclean_elections: self.unclean_elections,
-                voted: self.quorum().election_state().voted.map(|voted| voted.id),
+                voted: self.quorum.election_state().voted.map(|voted| voted.id),
                 counts: self.counts,
             },
         }

@@ -21,7 +21,6 @@ use ottla_groups::progress::GroupProgress;
 use ottla_groups::{Action, Pattern, PatternError, Record, Reply, Request, Settings, Shard};
 use ottla_metadata::Image;
 use ottla_peers::ClusterView;
-use ottla_replicas::partition::Partition;
 use ottla_replicated::Machine;
 use ottla_transactions::record::{read_owner, write_owner};
 use ottla_vocabulary::{Duration, Instant, MemberId, Offset, PartitionIndex, Principal, Timestamp, TopicName, Uuid};
@@ -57,7 +56,7 @@ type GroupShard = Shard<To<Answer>>;
 
 /// The groups of one partition, and their memory.
 #[derive(Debug)]
-struct HostedShard {
+pub(crate) struct HostedShard {
     shard: GroupShard,
     ledger: Ledger,
     /// When the last of the loaded offsets was written.
@@ -103,34 +102,21 @@ impl Shared {
 /// The coordinators of this node, by partition of `__consumer_offsets`.
 #[derive(Debug)]
 pub struct GroupCoordinators {
-    host: Host<HostedShard>,
-    lag_trackers: Arc<()>,
-    disks: Disks,
+    pub(crate) host: Host<HostedShard>,
     entropy: Arc<Entropy>,
-    meters: Arc<Meters>,
 }
 
 impl GroupCoordinators {
     /// Creates an empty set of coordinators. `load_bytes` is `offsets.load.buffer.size`.
     pub(crate) fn new(shared: Shared, load_bytes: u32, disks: Disks, entropy: Arc<Entropy>) -> GroupCoordinators {
-        let limits = Limits::new(
-            &shared.view.config(),
-            Part::Groups,
-            ("offsets.load.buffer.size", load_bytes),
-            shared.settings.commit_timeout,
-        );
-        GroupCoordinators {
-            meters: Arc::clone(&shared.meters),
-            lag_trackers: Arc::clone(&shared.lag_trackers),
-            host: Host::new(shared, limits, disks.clone()),
-            disks,
-            entropy,
-        }
+        let buffer = ("offsets.load.buffer.size", load_bytes);
+        let limits = Limits::new(&shared.view.config(), Part::Groups, buffer, shared.settings.commit_timeout);
+        GroupCoordinators { host: Host::new(shared, limits, disks), entropy }
     }
 
     /// Returns the metrics of the groups that are coordinated here.
     pub fn meters(&self) -> &Meters {
-        &self.meters
+        &self.host.context.meters
     }
 
     /// Returns the states and the timers of the coordinators.
@@ -140,7 +126,7 @@ impl GroupCoordinators {
 
     /// Includes the measuring of lag in the memory of groups, until the result is dropped.
     pub fn charge_for_lag(&self) -> Weak<()> {
-        Arc::downgrade(&self.lag_trackers)
+        Arc::downgrade(&self.host.context.lag_trackers)
     }
 
     /// Returns how far the groups that are coordinated here have read, each with its partition of `__consumer_offsets`.
@@ -149,28 +135,18 @@ impl GroupCoordinators {
         let asked = self.host.every().into_iter().map(|coordinator| {
             let (index, disk) = (coordinator.partition.index(), coordinator.partition.disk());
             // Not inline: copying many offsets would delay the connections of this thread.
-            let copied = self.disks.run_cancellable(disk, Work::Serve, move || {
+            let copied = self.host.disks.run_cancellable(disk, Work::Serve, move || {
                 coordinator.step(|HostedShard { shard, .. }, writer| {
                     observe(shard, writer);
                     shard.progress()
                 })
             });
-            let deadline = self.disks.sleep(timeout);
+            let deadline = self.host.disks.sleep(timeout);
             Box::pin(async move { (index, before(deadline, copied).await.flatten().unwrap_or_default()) })
                 as BoxFuture<(PartitionIndex, Vec<GroupProgress>)>
         });
         let shards = all(asked.collect()).await.into_iter();
         shards.flat_map(|(index, groups)| groups.into_iter().map(move |group| (index, group))).collect()
-    }
-
-    /// Coordinates the groups of a partition that this node leads.
-    pub(crate) fn lead(&self, partition: &Arc<Partition>) {
-        self.host.lead(partition);
-    }
-
-    /// Stops coordinating the groups of a partition.
-    pub(crate) fn resign(&self, index: PartitionIndex) {
-        self.host.resign(index);
     }
 
     /// Removes the committed offsets of deleted topics.
@@ -204,7 +180,7 @@ impl GroupCoordinators {
     /// Returns the topics that match the regular expression of a subscription. Matching may take a few tenths of a
     /// second, so it runs on a single thread that serves no connections.
     pub fn match_topics(&self, image: Arc<Image>, pattern: String) -> BoxFuture<Result<Vec<String>, PatternError>> {
-        self.disks.run_cancellable(METADATA_DISK, Work::Compute, move || {
+        self.host.disks.run_cancellable(METADATA_DISK, Work::Compute, move || {
             let names = image.topics.iter().map(|topic| topic.name.as_str());
             let matching = Pattern::compile(&pattern)?.select(names)?;
             Ok(matching.into_iter().map(str::to_owned).collect())
@@ -252,8 +228,7 @@ impl Hosted for HostedShard {
 
     fn empty(shared: &Shared) -> HostedShard {
         let mut shard = Shard::new(shared.settings.clone());
-        shard.report_to(Arc::clone(&shared.meters));
-        shard.share_log_limit(Arc::clone(&shared.log_limit));
+        shard.report_to(Arc::clone(&shared.meters), Arc::clone(&shared.log_limit));
         HostedShard { shard, ledger: Ledger::new(&shared.pool), last_stored_at: Timestamp(0) }
     }
 
@@ -392,15 +367,11 @@ impl HostedShard {
     }
 
     fn append(&self, writer: &Writer<'_, Self>, records: &[Record]) -> Result<Offset, ErrorCode> {
-        let encoded = self.encode(records);
-        if records
+        let has_change = records
             .iter()
-            .any(|record| matches!(record, Record::Consumer { .. } | Record::Share { .. } | Record::Streams { .. }))
-        {
-            writer.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX)
-        } else {
-            writer.append_up_to(encoded, CONSUMER_BATCH_BYTES_MAX.min(records.len() * RECORD_BYTES_MAX))
-        }
+            .any(|one| matches!(one, Record::Consumer { .. } | Record::Share { .. } | Record::Streams { .. }));
+        let allowed = if has_change { CONSUMER_BATCH_BYTES_MAX } else { records.len() * RECORD_BYTES_MAX };
+        writer.append(self.encode(records), allowed.min(CONSUMER_BATCH_BYTES_MAX).max(writer.batch_bytes_max()))
     }
 
     /// Encodes a batch. Only a group's first value names the owner: a later batch that replaces it names the owner again.

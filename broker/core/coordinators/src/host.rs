@@ -16,11 +16,11 @@ const CONCURRENCY_MAX: usize = 100;
 /// Starts and stops coordinators as leadership comes and goes.
 #[derive(Debug)]
 pub(crate) struct Host<S: Hosted> {
-    context: Arc<S::Context>,
-    limits: Limits,
-    disks: Disks,
+    pub(crate) context: Arc<S::Context>,
+    pub(crate) limits: Limits,
+    pub(crate) disks: Disks,
     large_loads: Arc<LargeLoads>,
-    timers: Arc<CoordinatorTimers>,
+    pub(crate) timers: Arc<CoordinatorTimers>,
     table: Lock<BTreeMap<PartitionIndex, Arc<Coordinator<S>>>>,
 }
 
@@ -41,19 +41,11 @@ impl<S: Hosted> Host<S> {
     /// broker led in between.
     pub(crate) fn lead(&self, partition: &Arc<Partition>) {
         let (index, led_since) = (partition.index(), partition.led_since());
-        if self.at(index).is_some_and(|coordinator| coordinator.is_of(partition, led_since)) {
+        if self.at(index).is_some_and(|one| Arc::ptr_eq(&one.partition, partition) && one.led_since == led_since) {
             return;
         }
         self.resign(index);
-        let (context, disks) = (Arc::clone(&self.context), self.disks.clone());
-        let coordinator = Arc::new(Coordinator::new(
-            context,
-            self.limits,
-            Arc::clone(partition),
-            led_since,
-            disks,
-            Arc::clone(&self.timers),
-        ));
+        let coordinator = Arc::new(Coordinator::new(self, Arc::clone(partition), led_since));
         self.table.with(|table| table.insert(index, Arc::clone(&coordinator)));
         self.disks.runtime().spawn(Box::pin(coordinator.run(Arc::clone(&self.large_loads))));
     }

@@ -15,6 +15,7 @@ use ottla_vocabulary::{Duration, Instant, LeaderEpoch, Offset, TopicName};
 use ottla_waiting::{Disk, Disks, Due, Lock, MaybeReady, Watched, Woken, Work, before, ranks};
 use ottla_wire::ErrorCode;
 
+use crate::host::Host;
 use crate::load::{Entry, LoadError, Replayed, load};
 use crate::metrics::CoordinatorTimers;
 use crate::writer::{Answered, To, Writer, coordinator_code};
@@ -119,29 +120,18 @@ pub(crate) enum LoadState {
 }
 
 impl<S: Hosted> Coordinator<S> {
-    pub(crate) fn new(
-        context: Arc<S::Context>,
-        limits: Limits,
-        partition: Arc<Partition>,
-        led_since: LeaderEpoch,
-        disks: Disks,
-        timers: Arc<CoordinatorTimers>,
-    ) -> Coordinator<S> {
+    pub(crate) fn new(host: &Host<S>, partition: Arc<Partition>, led_since: LeaderEpoch) -> Coordinator<S> {
         Coordinator {
             partition,
             led_since,
-            disks,
-            context,
-            limits,
+            disks: host.disks.clone(),
+            context: Arc::clone(&host.context),
+            limits: host.limits,
             slot: Lock::new(ranks::COORDINATOR, Slot { shard: None, deleted: BTreeSet::new() }),
             load_state: Watched::new(ranks::PUBLISHED_STATE, LoadState::Reading, Offset::ZERO),
             due: Due::new(None),
-            timers,
+            timers: Arc::clone(&host.timers),
         }
-    }
-
-    pub(crate) fn is_of(&self, partition: &Arc<Partition>, led_since: LeaderEpoch) -> bool {
-        Arc::ptr_eq(&self.partition, partition) && self.led_since == led_since
     }
 
     /// Loads the shard and then runs its timers, until the coordinator resigns.
@@ -313,8 +303,7 @@ impl<S: Hosted> Coordinator<S> {
 
     /// Drops the shard, and with it the requests that wait in it.
     pub(crate) fn resign(self: &Arc<Self>) {
-        let ((), woken) = self.load_state.update_and_wake(|load_state| *load_state = LoadState::Resigned);
-        drop(woken);
+        drop(self.load_state.update_and_wake(|load_state| *load_state = LoadState::Resigned));
         drop(self.due.set(None));
         let this = Arc::clone(self);
         self.disks.queue(self.partition.disk(), Work::Serve, move || {

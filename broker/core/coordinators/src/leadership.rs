@@ -77,9 +77,9 @@ impl Coordinators {
         let leads = partition.is_leader() && self.view.is_registered(image);
         match partition.name.topic.as_str() {
             _ if !leads => self.resign(&partition.name.topic, partition.index()),
-            OFFSETS_TOPIC => self.groups.lead(partition),
-            TRANSACTIONS_TOPIC => self.transactions.lead(partition),
-            SHARE_STATE_TOPIC => self.share_states.lead(partition),
+            OFFSETS_TOPIC => self.groups.host.lead(partition),
+            TRANSACTIONS_TOPIC => self.transactions.host().lead(partition),
+            SHARE_STATE_TOPIC => self.share_states.host.lead(partition),
             _ => {}
         }
     }
@@ -97,9 +97,9 @@ impl Coordinators {
     /// Stops the coordinator of a partition, if it has one.
     pub fn resign(&self, topic: &TopicName, index: PartitionIndex) {
         match topic.as_str() {
-            OFFSETS_TOPIC => self.groups.resign(index),
-            TRANSACTIONS_TOPIC => self.transactions.resign(index),
-            SHARE_STATE_TOPIC => self.share_states.resign(index),
+            OFFSETS_TOPIC => self.groups.host.resign(index),
+            TRANSACTIONS_TOPIC => self.transactions.host().resign(index),
+            SHARE_STATE_TOPIC => self.share_states.host.resign(index),
             _ => {}
         }
     }

@@ -8,6 +8,7 @@
 //! [`GroupCoordinators`], [`Transactions`] and [`ShareStates`] adapt theirs to them. [`ProducerIds`] hands out producer ids.
 //! [`ShareGroups`] connects the coordinator of a share group with those of its state. A [`Pool`] sizes the budget of their state.
 
+mod batcher;
 mod groups;
 mod host;
 mod hosted;

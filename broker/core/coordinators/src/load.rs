@@ -80,7 +80,7 @@ pub(crate) fn load(
     mut replay: impl FnMut(Entry<'_>) -> Replayed,
 ) -> Result<Loaded, LoadError> {
     let _kept = partition.keep_tombstones().ok_or(LoadError::NotOpen)?;
-    let mut loading = Loading::default();
+    let (mut loaded, mut decompressor) = (Loaded::default(), Decompressor::default());
     let mut reached = None;
     loop {
         // The lock is held only to locate the bytes, not while they are read.
@@ -92,12 +92,12 @@ pub(crate) fn load(
             });
             read.ok_or(LoadError::NotOpen)??
         };
-        let Some(span) = span else { return Ok(loading.loaded) };
+        let Some(span) = span else { return Ok(loaded) };
         let bytes = span.read()?;
         for batch in stored_batches(&bytes) {
             let at = reached.unwrap_or(from);
             let batch = batch.map_err(|error| LoadError::Batch(at, error))?;
-            loading.replay(&batch, &mut replay)?;
+            replay_batch(&batch, &mut decompressor, &mut loaded, &mut replay)?;
             reached = Some(batch.header().last_offset().next());
         }
         if reached.is_none_or(|reached| reached <= from) {
@@ -106,40 +106,33 @@ pub(crate) fn load(
     }
 }
 
-#[derive(Default)]
-struct Loading {
-    loaded: Loaded,
-    decompressor: Decompressor,
-}
-
-impl Loading {
-    fn replay(
-        &mut self,
-        batch: &BatchView<'_>,
-        replay: &mut impl FnMut(Entry<'_>) -> Replayed,
-    ) -> Result<(), LoadError> {
-        let header = batch.header();
-        let broken = |error| LoadError::Batch(header.base_offset, error);
-        batch.check_crc().map_err(broken)?;
-        for record in batch.records(&mut self.decompressor, UNPACKED_BYTES_MAX).map_err(broken)? {
-            let record = record.map_err(broken)?;
-            let (offset, producer) = (record.offset, header.producer_id);
-            let entry = if header.attributes.is_control() {
-                match ControlRecordType::of(&record) {
-                    Some(ControlRecordType::Commit) => Entry::Marker { producer, commits: true },
-                    Some(ControlRecordType::Abort) => Entry::Marker { producer, commits: false },
-                    _ => continue,
-                }
-            } else {
-                let key = record.key.ok_or(LoadError::NoKey(offset))?;
-                let producer = header.attributes.is_transactional().then_some(producer);
-                let written_at = header.max_timestamp;
-                Entry::Record { offset, written_at, producer, key, value: record.value, headers: record.headers }
-            };
-            let kind = replay(entry).map_err(|error| LoadError::Record(offset, error))?;
-            self.loaded.records += 1;
-            self.loaded.unknown += u64::from(kind == Kind::Unknown);
-        }
-        Ok(())
+fn replay_batch(
+    batch: &BatchView<'_>,
+    decompressor: &mut Decompressor,
+    loaded: &mut Loaded,
+    replay: &mut impl FnMut(Entry<'_>) -> Replayed,
+) -> Result<(), LoadError> {
+    let header = batch.header();
+    let broken = |error| LoadError::Batch(header.base_offset, error);
+    batch.check_crc().map_err(broken)?;
+    for record in batch.records(decompressor, UNPACKED_BYTES_MAX).map_err(broken)? {
+        let record = record.map_err(broken)?;
+        let (offset, producer) = (record.offset, header.producer_id);
+        let entry = if header.attributes.is_control() {
+            match ControlRecordType::of(&record) {
+                Some(ControlRecordType::Commit) => Entry::Marker { producer, commits: true },
+                Some(ControlRecordType::Abort) => Entry::Marker { producer, commits: false },
+                _ => continue,
+            }
+        } else {
+            let key = record.key.ok_or(LoadError::NoKey(offset))?;
+            let producer = header.attributes.is_transactional().then_some(producer);
+            let written_at = header.max_timestamp;
+            Entry::Record { offset, written_at, producer, key, value: record.value, headers: record.headers }
+        };
+        let kind = replay(entry).map_err(|error| LoadError::Record(offset, error))?;
+        loaded.records += 1;
+        loaded.unknown += u64::from(kind == Kind::Unknown);
     }
+    Ok(())
 }

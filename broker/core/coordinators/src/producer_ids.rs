@@ -28,17 +28,6 @@ struct Block {
     failures: u64,
 }
 
-impl Block {
-    fn take(&mut self) -> Option<ProducerId> {
-        if self.left == 0 {
-            return None;
-        }
-        self.left -= 1;
-        self.next += 1;
-        Some(ProducerId(self.next - 1))
-    }
-}
-
 impl ProducerIds {
     pub(crate) fn new(view: Arc<ClusterView>, controller: Arc<ControllerThread>, disks: Disks) -> ProducerIds {
         ProducerIds { block: Watched::new(ranks::TABLE, Block::default(), Offset::ZERO), view, controller, disks }
@@ -82,18 +71,26 @@ impl ProducerIds {
         self.block.until(Offset::ZERO, is_decided).await
     }
 
+    /// Requests the next block, unless ids are left or a request is in flight.
     fn request_producer_ids(self: &Arc<Self>) {
-        if self.must_request() {
-            let this = Arc::clone(self);
-            // A separate task, because others wait for the block even if this client disconnects.
-            self.disks.runtime().spawn(Box::pin(async move {
-                let block = this.allocate_producer_ids().await;
-                this.on_block(block.ok());
-            }));
+        if !self.block.update(|block| block.left == 0 && !std::mem::replace(&mut block.is_requested, true)) {
+            return;
         }
+        let this = Arc::clone(self);
+        // A separate task, because others wait for the block even if this client disconnects.
+        self.disks.runtime().spawn(Box::pin(async move {
+            let allocated = this.allocate_producer_ids().await;
+            drop(this.block.update_and_wake(|block| {
+                block.is_requested = false;
+                match allocated {
+                    Ok(ProducerIdBlock { first, count }) => (block.next, block.left) = (first.0, count.into()),
+                    Err(_) => block.failures += 1,
+                }
+            }));
+        }));
     }
 
-    async fn allocate_producer_ids(&self) -> Result<(i64, i32), ErrorCode> {
+    async fn allocate_producer_ids(&self) -> Result<ProducerIdBlock, ErrorCode> {
         let epoch = self.view.broker_epoch().ok_or(ErrorCode::BrokerIdNotRegistered)?;
         let request = AllocateProducerIdsRequest { broker_id: self.view.identity.node_id.0, broker_epoch: epoch.0 };
         let read = |answer: &PeerAnswer| {
@@ -101,29 +98,18 @@ impl ProducerIds {
             let first = ProducerId(response.producer_id_start);
             Ok(accepted(response.error_code).map(|()| ProducerIdBlock { first, count: response.producer_id_len }))
         };
-        let block = self.controller.call_active(request, Controller::allocate, read).await?;
-        Ok((block.first.0, block.count))
+        self.controller.call_active(request, Controller::allocate, read).await
     }
 
     /// Takes the next id, if there is one.
     fn take(&self) -> Option<ProducerId> {
-        self.block.update(Block::take)
-    }
-
-    /// Returns whether the caller must request a block, and marks the request as in flight.
-    fn must_request(&self) -> bool {
-        self.block.update(|block| block.left == 0 && !std::mem::replace(&mut block.is_requested, true))
-    }
-
-    /// Installs a block, given as its first id and length, or records a failure.
-    fn on_block(&self, came: Option<(i64, i32)>) {
-        let ((), woken) = self.block.update_and_wake(|block| {
-            block.is_requested = false;
-            match came {
-                Some((first, length)) => (block.next, block.left) = (first, i64::from(length)),
-                None => block.failures += 1,
+        self.block.update(|block| {
+            if block.left == 0 {
+                return None;
             }
-        });
-        drop(woken);
+            block.left -= 1;
+            block.next += 1;
+            Some(ProducerId(block.next - 1))
+        })
     }
 }

@@ -16,16 +16,15 @@ use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
-use ottla_replicas::partition::Partition;
 use ottla_share_state::{Reply, Request, ShareKey, ShareState};
 use ottla_vocabulary::group::coordinator_partition;
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, PartitionIndex, TopicName};
 use ottla_waiting::{BoxFuture, Disks, Timer, Timings, before};
 use ottla_wire::ErrorCode;
 
-use self::remote::Lane;
 use self::shard::{Context, HostedShard};
 use crate::Pool;
+use crate::batcher::Batcher;
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::Limits;
 use crate::metrics::CoordinatorMetrics;
@@ -46,7 +45,8 @@ const STATES_PERCENT: u64 = 30;
 /// The part of a node that stores the state of share partitions, here or on another node. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct ShareStates {
-    shared: Arc<Shared>,
+    pub(crate) host: Arc<Host<HostedShard>>,
+    lanes: Arc<[Arc<Batcher<(ShareKey, Request)>>]>,
 }
 
 /// The metrics of the share coordinators of this node.
@@ -58,15 +58,6 @@ pub struct ShareStateMetrics {
     pub writes: Timings,
 }
 
-#[derive(Debug)]
-struct Shared {
-    view: Arc<ClusterView>,
-    disks: Disks,
-    coordinators: Host<HostedShard>,
-    lanes: Vec<Arc<Lane>>,
-    gauges: Arc<Gauges>,
-}
-
 #[derive(Debug, Default)]
 struct Gauges {
     share_partitions: AtomicUsize,
@@ -75,14 +66,13 @@ struct Gauges {
 
 impl ShareStates {
     pub(crate) fn new(view: Arc<ClusterView>, replicas: Arc<Replicas>, peers: &Peers, disks: Disks) -> Self {
-        let (config, gauges) = (view.config().share_state, Arc::<Gauges>::default());
+        let config = view.config().share_state;
         let buffer = ("share.coordinator.load.buffer.size", config.load_buffer_bytes);
         let limits = Limits::new(&view.config(), Part::Queues, buffer, config.write_timeout);
         let pool = Pool::new(&view, Part::Queues, STATES_PERCENT);
-        let context = Context { config, pool, view: Arc::clone(&view), replicas, gauges: Arc::clone(&gauges) };
-        let coordinators = Host::new(context, limits, disks.clone());
-        let lanes = (0..LANES).map(|_| Lane::new(peers.another(), disks.clone(), config.write_timeout)).collect();
-        ShareStates { shared: Arc::new(Shared { view, disks, coordinators, lanes, gauges }) }
+        let lanes = (0..LANES).map(|_| Batcher::new(peers.another(), disks.clone(), config.write_timeout)).collect();
+        let context = Context { config, pool, view, replicas, gauges: Arc::default() };
+        ShareStates { host: Arc::new(Host::new(context, limits, disks)), lanes }
     }
 
     /// Returns the state of a share partition to its leader, and fences the earlier leaders. Kafka's response has no
@@ -124,7 +114,7 @@ impl ShareStates {
         let handle = |(key, request)| {
             let this = self.clone();
             Box::pin(async move {
-                let (index, _) = locate(&this.shared.view.image(), &key).ok_or(ErrorCode::NotCoordinator)?;
+                let (index, _) = locate(&this.host.context.view.image(), &key).ok_or(ErrorCode::NotCoordinator)?;
                 this.submit(index, key, request).await
             }) as BoxFuture<Reply>
         };
@@ -133,31 +123,21 @@ impl ShareStates {
 
     /// Returns the current metrics.
     pub fn metrics(&self) -> ShareStateMetrics {
-        let Gauges { share_partitions, writes } = self.shared.gauges.as_ref();
+        let Gauges { share_partitions, writes } = self.host.context.gauges.as_ref();
         ShareStateMetrics {
             share_partitions: share_partitions.load(Ordering::Relaxed),
-            writes: writes.read(self.shared.disks.runtime().now().instant),
+            writes: writes.read(self.host.disks.runtime().now().instant),
         }
     }
 
     /// Returns the states and the timers of the coordinators.
     pub fn coordinator_metrics(&self) -> CoordinatorMetrics {
-        self.shared.coordinators.metrics()
+        self.host.metrics()
     }
 
     /// Deletes the share partitions of deleted topics.
     pub fn on_topics_deleted(&self, topics: &[TopicName]) {
-        self.shared.coordinators.every().into_iter().for_each(|coordinator| coordinator.on_topics_deleted(topics));
-    }
-
-    /// Runs the coordinator of a partition that this node leads.
-    pub(crate) fn lead(&self, partition: &Arc<Partition>) {
-        self.shared.coordinators.lead(partition);
-    }
-
-    /// Stops the coordinator of a partition.
-    pub(crate) fn resign(&self, index: PartitionIndex) {
-        self.shared.coordinators.resign(index);
+        self.host.every().into_iter().for_each(|coordinator| coordinator.on_topics_deleted(topics));
     }
 
     /// Sends a request to the key's coordinator, and repeats it after temporary errors until the deadline.
@@ -167,7 +147,7 @@ impl ShareStates {
         request: Request,
         deadline: Instant,
     ) -> Result<ShareState, ErrorCode> {
-        let disks = &self.shared.disks;
+        let disks = &self.host.disks;
         let attempts = async {
             let mut backoff = BACKOFF_MIN;
             loop {
@@ -182,7 +162,7 @@ impl ShareStates {
     }
 
     async fn call_once(&self, key: &ShareKey, request: Request) -> Result<ShareState, ErrorCode> {
-        let Shared { view, lanes, .. } = self.shared.as_ref();
+        let view = &self.host.context.view;
         let Some((index, leader)) = locate(&view.image(), key) else {
             // Without the topic there is no state. A group can be deleted even if the topic cannot be created.
             let needs_topic = !matches!(request, Request::Delete | Request::Summarize);
@@ -192,17 +172,18 @@ impl ShareStates {
             return self.submit(index, key.clone(), request).await.map_err(|refusal| refusal.code);
         }
         let address = leader.and_then(|leader| view.address_of(leader)).ok_or(ErrorCode::CoordinatorNotAvailable)?;
-        lanes[coordinator_partition(key.group.as_str(), LANES).0 as usize].send(address, key.clone(), request).await
+        let lane = &self.lanes[coordinator_partition(key.group.as_str(), LANES).0 as usize];
+        lane.send(address, (key.clone(), request)).await.unwrap_or(Err(ErrorCode::NetworkException))
     }
 
     async fn submit(&self, index: PartitionIndex, key: ShareKey, request: Request) -> Reply {
-        let coordinator = self.shared.coordinators.at(index).ok_or(ErrorCode::NotCoordinator)?;
+        let coordinator = self.host.at(index).ok_or(ErrorCode::NotCoordinator)?;
         let is_write = matches!(request, Request::Write(_) | Request::Rewind(_));
-        let began = self.shared.disks.runtime().now().instant;
+        let began = self.host.disks.runtime().now().instant;
         let reply =
             coordinator.submit(move |shard, writer, to| writer.reply(to, shard.handle(writer, &key, &request))).await?;
         if is_write {
-            self.shared.gauges.writes.record(began, self.shared.disks.runtime().now().instant);
+            self.host.context.gauges.writes.record(began, self.host.disks.runtime().now().instant);
         }
         reply
     }
@@ -216,7 +197,7 @@ impl ShareStates {
             | ErrorCode::NetworkException => true,
             // The coordinator's metadata may be older than ours.
             ErrorCode::UnknownTopicOrPartition => {
-                self.shared.view.image().topics.partition(key.topic_id, key.partition).is_some()
+                self.host.context.view.image().topics.partition(key.topic_id, key.partition).is_some()
             }
             _ => false,
         }

@@ -61,28 +61,9 @@ impl<'c, S: Hosted> Writer<'c, S> {
         self.coordinator.partition.batch_bytes_max()
     }
 
-    /// Appends records as one batch, and returns the offset of the first.
-    pub(crate) fn append(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
-        self.append_batch(BatchOptions::default(), records, self.batch_bytes_max(), Verification::Unchecked)
-    }
-
-    /// Appends records as one batch of at most `bytes_max` or `max.message.bytes`, whichever is more.
-    pub(crate) fn append_up_to(
-        &self,
-        records: impl Iterator<Item = Encoded>,
-        bytes_max: usize,
-    ) -> Result<Offset, ErrorCode> {
-        self.append_batch(
-            BatchOptions::default(),
-            records,
-            bytes_max.max(self.batch_bytes_max()),
-            Verification::Unchecked,
-        )
-    }
-
-    /// Appends records even if they exceed `max.message.bytes`. The caller must bound their size.
-    pub(crate) fn append_of_any_size(&self, records: impl Iterator<Item = Encoded>) -> Result<Offset, ErrorCode> {
-        self.append_batch(BatchOptions::default(), records, usize::MAX, Verification::Unchecked)
+    /// Appends records as one batch of at most `bytes_max`, and returns the offset of the first.
+    pub(crate) fn append(&self, records: impl Iterator<Item = Encoded>, bytes_max: usize) -> Result<Offset, ErrorCode> {
+        self.append_batch(BatchOptions::default(), records, bytes_max, Verification::Unchecked)
     }
 
     /// Appends records as one batch of a producer's transaction.

@@ -203,6 +203,15 @@ impl EventLog {
         });
     }
 
+    /// Logs the removal of a member that has missed a deadline.
+    pub(crate) fn on_timeout(&self, now: Now, group: &GroupId, member: &MemberId, cause: Cause) {
+        let [group, member] = [group.as_str(), member.as_str()].map(clipped);
+        let timeout = if cause == Cause::SessionTimeout { "session" } else { "rebalance" };
+        self.limit.changes.write(now.instant, |omitted_before| {
+            tracing::info!(group, member, omitted_before, "removing a member after its {timeout} timeout");
+        });
+    }
+
     /// Logs a refused heartbeat or sync if it fences a member or keeps it out.
     pub(crate) fn on_refused(&self, now: Now, group: &GroupId, member: &MemberId, refusal: &Refusal) {
         if !keeps_out(refusal.code) {
@@ -261,11 +270,6 @@ fn keeps_out(code: ErrorCode) -> bool {
 }
 
 impl<To> Shard<To> {
-    /// Makes a new shard share its limit on log lines with others.
-    pub fn share_log_limit(&mut self, limit: Arc<GroupLogLimit>) {
-        self.events.limit = limit;
-    }
-
     /// Returns a group's last rebalance and its topics.
     pub(crate) fn last_rebalance(&self, id: &GroupId) -> Option<(LastRebalance, BTreeSet<String>)> {
         let last = self.events.last.get(id)?.clone();

@@ -140,7 +140,7 @@ impl<To> Group<To> {
     /// Removes a member. If it was the leader, another member takes over.
     pub(crate) fn remove(&mut self, id: &MemberId, timers: &mut Timers) -> Option<Member<To>> {
         let mut member = self.members.remove(id)?;
-        member.stop_timer(timers);
+        timers.cancel(member.timer.take());
         if let Some(instance) = &member.instance {
             self.instances.remove(instance);
         }
@@ -157,20 +157,14 @@ impl<To> Group<To> {
     pub(crate) fn forget_pending(&mut self, id: &MemberId, timers: &mut Timers) -> bool {
         let timer = self.pending.remove(id);
         trim(&mut self.pending);
-        if let Some(timer) = timer {
-            timers.cancel(timer);
-        }
+        timers.cancel(timer);
         timer.is_some()
     }
 
-    /// Cancels all timers of a group that is being removed.
-    pub(crate) fn stop_timers(&mut self, timers: &mut Timers) {
-        for member in self.members.values_mut() {
-            member.stop_timer(timers);
-        }
-        for timer in std::mem::take(&mut self.pending).into_values().chain(self.timer.take()) {
-            timers.cancel(timer);
-        }
+    /// Cancels all timers of a group that was removed.
+    pub(crate) fn stop_timers(self, timers: &mut Timers) {
+        let sessions = self.members.values().filter_map(|member| member.timer);
+        sessions.chain(self.pending.into_values()).chain(self.timer).for_each(|timer| timers.cancel(timer));
     }
 
     /// Checks that the sender is a member, and that it owns the instance id if it names one.

@@ -22,6 +22,7 @@
 pub mod assignor;
 mod classic;
 pub mod consumer;
+mod deadlines;
 pub mod describe;
 pub mod events;
 pub mod group;
@@ -34,6 +35,7 @@ pub mod pattern;
 pub mod progress;
 pub mod record;
 pub mod request;
+mod roster;
 pub mod settings;
 pub mod shard;
 pub mod share;

@@ -1,14 +1,14 @@
 //! The coordinator's state of one member of a classic group.
 
-use ottla_vocabulary::{Duration, Instant, MemberId};
+use ottla_vocabulary::{Duration, GroupId, Instant, MemberId};
 use ottla_wire::ErrorCode;
 
+use crate::deadlines::millis;
 use crate::events::{Cause, Event};
 use crate::record::GenerationMember;
 use crate::request::{Join, Joined, JoinedMember, Protocol, Reply, Synced};
 use crate::shard::Out;
-use crate::timers::{Timer, TimerId, Timers};
-use ottla_vocabulary::GroupId;
+use crate::timers::{Timer, TimerId};
 
 /// A member. `To` is the address of a reply.
 #[derive(Debug)]
@@ -59,7 +59,6 @@ impl<To> Member<To> {
 
     /// Restores a member from a record. Its session starts when the coordinator has finished loading.
     pub(crate) fn kept(stored: &GenerationMember, protocol: &str) -> Member<To> {
-        let millis = |value: i32| Duration::from_millis(u64::try_from(value).unwrap_or(0));
         Member {
             id: stored.member.clone(),
             instance: stored.instance.clone(),
@@ -129,21 +128,10 @@ impl<To> Member<To> {
         self.set_deadline(out.now.instant + self.session_timeout, group, out);
     }
 
-    /// Sets the session deadline. An earlier timer keeps running and finds the new deadline when it fires, so a
-    /// heartbeat only has to update a field.
+    /// Sets the session deadline.
     pub(crate) fn set_deadline(&mut self, deadline: Instant, group: &GroupId, out: &mut Out<'_, To>) {
         self.deadline = deadline;
-        if self.timer.is_none_or(|timer| deadline < timer.due) {
-            self.stop_timer(out.timers);
-            self.timer = Some(out.timers.at(deadline, Timer::Heartbeat(group.clone(), self.id.clone())));
-        }
-    }
-
-    /// Cancels its session timer.
-    pub(crate) fn stop_timer(&mut self, timers: &mut Timers) {
-        if let Some(timer) = self.timer.take() {
-            timers.cancel(timer);
-        }
+        out.timers.wake_by(&mut self.timer, deadline, || Timer::Heartbeat(group.clone(), self.id.clone()));
     }
 
     /// Responds to its waiting join, if any.

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_vocabulary::{Duration, Instant};
 
 use crate::consumer::change::Change;
+use crate::events::GroupLogLimit;
 use crate::record::Record;
 use crate::shard::Shard;
 use crate::{consumer, group, share, streams};
@@ -21,7 +22,7 @@ const CONSUMER_STATES: [consumer::State; 4] =
 /// The indexes of the gauges: classic groups, consumer groups, offsets, share groups and streams groups. Groups have
 /// one for each state.
 const CONSUMER: usize = CLASSIC_STATES.len();
-const OFFSETS: usize = CONSUMER + CONSUMER_STATES.len();
+const OFFSETS: usize = CONSUMER + consumer::State::ALL.len();
 const SHARE: usize = OFFSETS + 1;
 const STREAMS: usize = SHARE + 2;
 const GAUGES: usize = STREAMS + streams::State::ALL.len();
@@ -141,9 +142,10 @@ impl Drop for Reporter {
 }
 
 impl<To> Shard<To> {
-    /// Makes a new shard report its metrics.
-    pub fn report_to(&mut self, meters: Arc<Meters>) {
+    /// Makes a new shard report its metrics, and share its limit on log lines with others.
+    pub fn report_to(&mut self, meters: Arc<Meters>, log_limit: Arc<GroupLogLimit>) {
         self.reporter.meters = Some(meters);
+        self.events.limit = log_limit;
     }
 
     /// Returns whether the groups may have changed, and it is time to count them again.

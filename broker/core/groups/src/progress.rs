@@ -49,13 +49,12 @@ impl<To> Shard<To> {
         });
         let simple = self.simple_groups().map(|id| self.progress_of(id, 0, &Partitions::new()));
         let consumers = self.consumers.iter().map(|(id, group)| {
-            let assigned = group.members().flat_map(|(member, _)| group.current(member).held());
-            self.progress_of(id, group.members().len(), &assigned.collect())
+            let assigned = group.members.iter().flat_map(|(member, _)| group.current(member).held());
+            self.progress_of(id, group.members.profiles.len(), &assigned.collect())
         });
-        let streams = self
-            .streams
-            .iter()
-            .map(|(id, group)| self.progress_of(id, group.members().len(), &group.assigned_partitions(&self.cluster)));
+        let streams = self.streams.iter().map(|(id, group)| {
+            self.progress_of(id, group.members.profiles.len(), &group.assigned_partitions(&self.cluster))
+        });
         let shares = self.shares.iter().map(|(id, group)| {
             let (members, assigned) = group.stored.assignment();
             let initialized = by_topic(group.stored.inventory().initialized.iter().copied());

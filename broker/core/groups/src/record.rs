@@ -4,9 +4,13 @@
 
 use ottla_vocabulary::{GroupId, LeaderEpoch, MemberId, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 use ottla_wire::group_metadata_value::{GroupMetadataValue, MemberMetadata};
-use ottla_wire::{GroupMetadataKey, GroupRecordKey, GroupRecordValue, OffsetCommitKey, OffsetCommitValue, WireError};
+use ottla_wire::{
+    GroupMetadataKey, GroupRecordKey, GroupRecordValue, LegacyOffsetCommitKey, OffsetCommitKey, OffsetCommitValue,
+    WireError,
+};
 
-use crate::consumer::{self, change::Change};
+use crate::consumer::{self, change::Change, decode};
+use crate::offsets::Place;
 use crate::request::Committed;
 use crate::share;
 use crate::streams;
@@ -110,6 +114,11 @@ pub struct GenerationMember {
 }
 
 impl Record {
+    /// Returns the record of a committed offset, or its tombstone.
+    pub(crate) fn offset(group: &GroupId, (topic, partition): &Place, committed: Option<Committed>) -> Record {
+        Record::Offset { group: group.clone(), topic: topic.clone(), partition: *partition, committed }
+    }
+
     /// Returns the group, unless the type is unknown.
     pub fn group(&self) -> Option<&GroupId> {
         match self {
@@ -155,8 +164,6 @@ impl Record {
     /// If the record has a known type but an unknown version, is corrupt, or has an invalid topic name. An unknown type
     /// is not an error: newer Kafka versions add types that older ones must skip.
     pub fn from_bytes(key: &[u8], value: Option<&[u8]>) -> Result<Record, RecordError> {
-        use ottla_wire::Union;
-
         let unknown = || Record::Unknown { key: key.to_vec(), value: value.map(<[u8]>::to_vec) };
         let key = match GroupRecordKey::from_bytes(key) {
             Err(WireError::UnknownKey { .. }) => return Ok(unknown()),
@@ -166,19 +173,18 @@ impl Record {
             return Ok(record);
         }
         Ok(match &key {
-            GroupRecordKey::LegacyOffsetCommit(key) => {
-                let key =
-                    OffsetCommitKey { group: key.group.clone(), topic: key.topic.clone(), partition: key.partition };
-                read_offset(&key, value)?
-            }
-            GroupRecordKey::OffsetCommit(key) => read_offset(key, value)?,
-            GroupRecordKey::GroupMetadata(head) => {
-                let read = |bytes| match GroupRecordValue::from_bytes(key.kind(), bytes)? {
-                    GroupRecordValue::GroupMetadata(value) => Ok(read_generation(&value)),
-                    other => Err(RecordError::Mismatch { key: key.kind(), value: other.kind() }),
-                };
-                Record::Group { group: GroupId::new(&head.group), generation: value.map(read).transpose()? }
-            }
+            // Both key types for offsets have the same value.
+            GroupRecordKey::LegacyOffsetCommit(LegacyOffsetCommitKey { group, topic, partition })
+            | GroupRecordKey::OffsetCommit(OffsetCommitKey { group, topic, partition }) => Record::Offset {
+                group: GroupId::new(group),
+                topic: TopicName::new(topic)?,
+                partition: PartitionIndex(*partition),
+                committed: decode(value)?.map(read_offset),
+            },
+            GroupRecordKey::GroupMetadata(key) => Record::Group {
+                group: GroupId::new(&key.group),
+                generation: decode(value)?.as_ref().map(read_generation),
+            },
             other => consumer::read(other, value)?.unwrap_or_else(unknown),
         })
     }
@@ -193,38 +199,17 @@ pub enum RecordError {
     /// The topic name is invalid.
     #[error("a committed offset has an invalid topic: {0}")]
     Topic(#[from] ottla_vocabulary::TopicNameError),
-    /// The key and the value have different types.
-    #[error("a key of kind {key} with a value of kind {value}")]
-    Mismatch {
-        /// The type of the key.
-        key: i16,
-        /// The type of the value.
-        value: i16,
-    },
 }
 
-fn read_offset(key: &OffsetCommitKey<'_>, value: Option<&[u8]>) -> Result<Record, RecordError> {
-    use ottla_wire::Union;
-
-    /// The key type of a committed offset. Both key types for offsets share its value schema.
-    const KIND: i16 = 1;
-    let read = |bytes| match GroupRecordValue::from_bytes(KIND, bytes)? {
-        GroupRecordValue::OffsetCommit(value) => Ok(Committed {
-            offset: Offset(value.offset),
-            leader_epoch: LeaderEpoch(value.leader_epoch),
-            metadata: value.metadata.into_owned(),
-            at: Timestamp(value.commit_timestamp),
-            expires: [value.expire_timestamp, value.expires_at].into_iter().find(|time| 0 <= *time).map(Timestamp),
-            topic_id: TopicId(value.topic_id),
-        }),
-        other => Err(RecordError::Mismatch { key: KIND, value: other.kind() }),
-    };
-    Ok(Record::Offset {
-        group: GroupId::new(&key.group),
-        topic: TopicName::new(&key.topic)?,
-        partition: PartitionIndex(key.partition),
-        committed: value.map(read).transpose()?,
-    })
+fn read_offset(value: OffsetCommitValue<'_>) -> Committed {
+    Committed {
+        offset: Offset(value.offset),
+        leader_epoch: LeaderEpoch(value.leader_epoch),
+        metadata: value.metadata.into_owned(),
+        at: Timestamp(value.commit_timestamp),
+        expires: [value.expire_timestamp, value.expires_at].into_iter().find(|time| 0 <= *time).map(Timestamp),
+        topic_id: TopicId(value.topic_id),
+    }
 }
 
 fn offset_value(committed: &Committed) -> Result<Vec<u8>, WireError> {

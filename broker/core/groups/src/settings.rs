@@ -7,6 +7,9 @@ pub use ottla_config::broker::streams_groups::StreamsGroupConfig;
 use ottla_metadata::Image;
 use ottla_metadata::image::{Resource, ResourceType};
 use ottla_vocabulary::{Duration, GroupId};
+use ottla_wire::ErrorCode;
+
+use crate::consumer::request::Refusal;
 
 /// The settings of a [`crate::Shard`], each named after its configuration key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,6 +69,16 @@ pub(crate) struct Timing {
 }
 
 impl Settings {
+    /// Limits a record to `max.message.bytes`, which does not apply to the batches of consumer, share and streams groups.
+    pub(crate) fn check_size(&self, field: &str, bytes: usize) -> Result<(), Refusal> {
+        let max = self.record_bytes_max;
+        if bytes <= max {
+            return Ok(());
+        }
+        let message = format!("{field} has {bytes} bytes, but max.message.bytes of __consumer_offsets allows {max}.");
+        Err(Refusal::new(ErrorCode::InvalidRequest, message))
+    }
+
     pub(crate) fn timing_of(&self, image: &Image, group: &GroupId) -> Timing {
         let ConsumerGroupConfig { session_timeout, heartbeat_interval, assignment_interval, .. } = &self.consumer;
         Timing::of(image, group, "consumer", [session_timeout, heartbeat_interval, assignment_interval])

@@ -15,6 +15,7 @@ use ottla_vocabulary::{Duration, GroupId, Instant, Now, Offset, PartitionIndex, 
 use ottla_wire::ErrorCode;
 
 use crate::classic::StaticRejoin;
+use crate::consumer::request::Refusal;
 use crate::consumer::{Cluster, ConsumerGroup, Finish};
 use crate::events::EventLog;
 use crate::group::Group;
@@ -90,6 +91,12 @@ pub(crate) struct Out<'s, To> {
 impl<To> Out<'_, To> {
     pub(crate) fn reply(&mut self, to: To, reply: Reply) {
         self.actions.push(Action::Reply { to, reply });
+    }
+
+    /// Logs and refuses a join.
+    pub(crate) fn refuse_join(&mut self, to: To, join: &Join, error: ErrorCode) {
+        self.events.on_refused_join(self.now, join, error);
+        self.reply(to, Reply::Join(Joined::refused(join.member.clone(), error)));
     }
 
     pub(crate) fn append(&mut self, records: Vec<Record>, purpose: Purpose<To>) {
@@ -204,13 +211,11 @@ impl<To> Shard<To> {
             }
             Request::ConsumerHeartbeat(heartbeat) => self.consumer_heartbeat(now, *heartbeat, to),
             Request::ConsumerDescribe { group } => {
-                let reply = Reply::ConsumerDescribe(self.describe_consumer_group(&group));
-                self.actions.push(Action::Reply { to, reply });
+                self.reply(to, Reply::ConsumerDescribe(self.describe_consumer_group(&group)));
             }
             Request::StreamsHeartbeat(heartbeat) => self.streams_heartbeat(now, *heartbeat, to),
             Request::StreamsDescribe { group } => {
-                let reply = Reply::StreamsDescribe(self.describe_streams_group(&group));
-                self.actions.push(Action::Reply { to, reply });
+                self.reply(to, Reply::StreamsDescribe(self.describe_streams_group(&group)));
             }
             Request::Join(join) => self.join(now, join, to),
             Request::Sync(sync) => self.sync(now, sync, to),
@@ -220,27 +225,16 @@ impl<To> Shard<To> {
             Request::OffsetFetch { group, partitions, require_stable, member, epoch } => {
                 let checked = self.consumers.get(&group).map_or(Ok(()), |one| one.check_fetch(member.as_ref(), epoch));
                 let checked = self.streams.get(&group).map_or(checked, |one| one.check_fetch(member.as_ref(), epoch));
-                let reply = checked.and_then(|()| self.fetch_offsets(&group, partitions, require_stable));
-                self.actions.push(Action::Reply { to, reply: Reply::OffsetFetch(reply) });
+                let reply = checked.map(|()| self.fetch_offsets(&group, partitions, require_stable));
+                self.reply(to, Reply::OffsetFetch(reply));
             }
             Request::OffsetDelete { group, partitions } => self.delete_offsets(now, &group, partitions, to),
             Request::Share { group, request } => self.on_share_request(now, &group, *request, to),
-            Request::Delete { group } if self.shares.contains_key(&group) => {
-                self.out(now).reply(to, Reply::IsShareGroup);
-            }
+            Request::Delete { group } if self.shares.contains_key(&group) => self.reply(to, Reply::IsShareGroup),
             Request::Delete { group } => self.delete_group(now, &group, to),
-            Request::Describe { group } => {
-                let reply = Reply::Describe(self.describe(&group));
-                self.actions.push(Action::Reply { to, reply });
-            }
-            Request::LastRebalance { group } => {
-                let reply = Reply::LastRebalance(self.last_rebalance(&group));
-                self.actions.push(Action::Reply { to, reply });
-            }
-            Request::List => {
-                let reply = Reply::List(self.list());
-                self.actions.push(Action::Reply { to, reply });
-            }
+            Request::Describe { group } => self.reply(to, Reply::Describe(self.describe(&group))),
+            Request::LastRebalance { group } => self.reply(to, Reply::LastRebalance(self.last_rebalance(&group))),
+            Request::List => self.reply(to, Reply::List(self.list())),
         }
         std::mem::take(&mut self.actions)
     }
@@ -253,38 +247,40 @@ impl<To> Shard<To> {
         records: &[Record],
         then: Continuation<To>,
     ) -> Vec<Action<To>> {
-        let (mut finish, mut streams_finish) = (None, None);
         let purpose = match then.0 {
             Purpose::Rejoin(rejoin) => {
                 self.with_group(now, &rejoin.group.clone(), |group, out| group.finish_static_rejoin(*rejoin, out));
                 Purpose::Keep
             }
-            Purpose::Consumer { finish: planned, then } => {
-                self.before_replay(now, finish.insert(*planned));
-                *then
-            }
-            Purpose::Streams { finish, then } => {
-                streams_finish = Some(*finish);
-                *then
-            }
             other => other,
         };
+        if let Purpose::Consumer { finish, .. } = &purpose {
+            self.before_replay(now, finish);
+        }
         for (place, record) in records.iter().enumerate() {
             // Records that were decided on this state cannot conflict with it.
             let replayed = self.replay(Offset(offset.0 + place as i64), record);
             debug_assert_eq!(replayed, Ok(()));
         }
         self.forget_rebalances(records);
-        if let Some(finish) = finish {
-            self.finish(now, finish, records);
-        }
-        if let Some(finish) = streams_finish {
-            self.finish_streams(now, finish);
-        }
         self.reporter.add_records(records, matches!(purpose, Purpose::Expiry));
         self.reporter.touch(now.instant);
+        self.proceed(now, purpose, records);
+        std::mem::take(&mut self.actions)
+    }
+
+    /// Runs a continuation after its records were replayed.
+    fn proceed(&mut self, now: Now, purpose: Purpose<To>, records: &[Record]) {
         match purpose {
-            Purpose::Answer { to, reply, .. } => self.actions.push(Action::Reply { to, reply }),
+            Purpose::Consumer { finish, then } => {
+                self.finish(now, *finish, records);
+                self.proceed(now, *then, records);
+            }
+            Purpose::Streams { finish, then } => {
+                self.finish_streams(now, *finish);
+                self.proceed(now, *then, records);
+            }
+            Purpose::Answer { to, reply, .. } => self.reply(to, reply),
             Purpose::Assignment { group } => {
                 self.reporter.add(Event::ClassicRebalance, 1);
                 self.with_group(now, &group, |group, out| group.hand_over(out));
@@ -292,13 +288,8 @@ impl<To> Shard<To> {
             Purpose::Join { join, to } => self.join(now, *join, to),
             Purpose::Share(pending) => self.conclude_share(now, *pending, Ok(())),
             Purpose::Deletion(deletion) => self.continue_deletion(now, deletion),
-            Purpose::Keep
-            | Purpose::Expiry
-            | Purpose::Rejoin(_)
-            | Purpose::Consumer { .. }
-            | Purpose::Streams { .. } => {}
+            Purpose::Keep | Purpose::Expiry | Purpose::Rejoin(_) => {}
         }
-        std::mem::take(&mut self.actions)
     }
 
     /// Handles an [`Action::Append`] whose records are not in the log and never will be.
@@ -313,13 +304,10 @@ impl<To> Shard<To> {
                 self.abandon_streams(now, &finish);
                 return self.on_append_failed(now, error, Continuation(*then));
             }
-            Purpose::Join { join, to } => self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error))),
+            Purpose::Join { join, to } => self.reply(to, Reply::Join(Joined::refused(join.member, error))),
             Purpose::Share(pending) => self.conclude_share(now, *pending, Err(error)),
-            Purpose::Deletion(Deletion { to, failed, .. }) => self.out(now).reply(to, failed(error)),
-            Purpose::Answer { to, reply, failed } => {
-                let reply = failed(&reply, error);
-                self.actions.push(Action::Reply { to, reply });
-            }
+            Purpose::Deletion(Deletion { to, failed, .. }) => self.reply(to, failed(error)),
+            Purpose::Answer { to, reply, failed } => self.reply(to, failed(&reply, error)),
             Purpose::Assignment { group } => self.with_group(now, &group, |group, out| group.take_back(error, out)),
             Purpose::Rejoin(rejoin) => self.with_group(now, &rejoin.group.clone(), |_, out| rejoin.refuse(error, out)),
         }
@@ -398,12 +386,7 @@ impl<To> Shard<To> {
     /// log. For a group that is rebalancing, this is its last generation.
     pub fn live_records(&self) -> impl Iterator<Item = Record> {
         let offsets = self.offsets.iter().flat_map(|(group, offsets)| {
-            offsets.iter().map(|((topic, partition), committed)| Record::Offset {
-                group: group.clone(),
-                topic: topic.clone(),
-                partition: *partition,
-                committed: Some(Committed::clone(committed)),
-            })
+            offsets.iter().map(|(place, committed)| Record::offset(group, place, Some(Committed::clone(committed))))
         });
         let groups = self.groups.values().filter_map(|group| {
             let generation = group.kept.as_deref()?.clone();
@@ -457,17 +440,20 @@ impl<To> Shard<To> {
         }
     }
 
+    pub(crate) fn reply(&mut self, to: To, reply: Reply) {
+        self.actions.push(Action::Reply { to, reply });
+    }
+
+    /// Returns the error for an id that is not that of a group of this type.
+    pub(crate) fn not_found(&self, group_type: &str, id: &GroupId) -> Refusal {
+        let reason = if self.has_group(id) { &format!("is not a {group_type} group") } else { "not found" };
+        Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {id} {reason}."))
+    }
+
     /// Returns the context for a step outside of a group.
     pub(crate) fn out(&mut self, now: Now) -> Out<'_, To> {
         let Shard { settings, timers, events, actions, .. } = self;
         Out { now, settings, timers, events, actions }
-    }
-
-    /// Cancels the timers of a removed group.
-    fn end(&mut self, former: Option<Group<To>>) {
-        if let Some(mut former) = former {
-            former.stop_timers(&mut self.timers);
-        }
     }
 
     fn each_group(&mut self, now: Now, mut step: impl FnMut(&mut Group<To>, &mut Out<'_, To>)) {

@@ -65,10 +65,19 @@ impl Timers {
         id
     }
 
-    /// Cancels a timer. Does nothing if it has already fired.
-    pub(crate) fn cancel(&mut self, id: TimerId) {
-        if let Some(timer) = self.by_time.remove(&id) {
+    /// Cancels a timer. Does nothing if there is none, or if it has already fired.
+    pub(crate) fn cancel(&mut self, id: impl Into<Option<TimerId>>) {
+        if let Some(timer) = id.into().and_then(|id| self.by_time.remove(&id)) {
             self.pending_bytes -= timer.pending_bytes();
+        }
+    }
+
+    /// Makes the timer in `slot` fire no later than `due`. An earlier one keeps running and finds the new deadline when
+    /// it fires, so heartbeats set no timers.
+    pub(crate) fn wake_by(&mut self, slot: &mut Option<TimerId>, due: Instant, timer: impl FnOnce() -> Timer) {
+        if slot.is_none_or(|running| due < running.due) {
+            self.cancel(*slot);
+            *slot = Some(self.at(due, timer()));
         }
     }
 

@@ -111,7 +111,7 @@ impl Broker {
             configs: configs.into_iter().collect(),
             ..CreatableTopic::default()
         };
-        self.controller.create_topics(vec![topic]).await;
+        self.controller.create_topics(None, vec![topic]).await;
     }
 
     async fn export_audit_events(self: Arc<Self>) {

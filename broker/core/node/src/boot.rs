@@ -17,7 +17,7 @@ use ottla_replicas::fetch_sessions::FetchSessions;
 use ottla_replicas::{Env, Replicas, Volumes};
 use ottla_store::ObjectStore;
 use ottla_vocabulary::{BrokerEpoch, Duration, NodeId, Offset, Uuid};
-use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, Runtime, Work, before, ranks};
+use ottla_waiting::{BoxFuture, Disks, Entropy, Lock, Runtime, Watched, Work, before, ranks};
 
 use crate::audit::marker::Marker;
 use crate::broker::{Broker, Life, Stage};
@@ -337,7 +337,7 @@ fn assemble(
     let broker = Arc::new(Broker {
         view,
         replayed: Lock::new(ranks::REPLAYED, Metadata::default()),
-        life: Life::starting(),
+        life: Watched::new(ranks::PUBLISHED_STATE, Life::default(), Offset::ZERO),
         past_incarnations,
         controller,
         replicas,

@@ -13,8 +13,8 @@ use ottla_coordinators::Coordinators;
 use ottla_metadata::Metadata;
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
-use ottla_vocabulary::{Duration, Offset, Uuid};
-use ottla_waiting::{Disks, Lock, Watched, ranks};
+use ottla_vocabulary::{Duration, Uuid};
+use ottla_waiting::{Disks, Lock, Watched};
 
 use crate::audit::marker::Marker;
 use crate::telemetry::Telemetry;
@@ -23,11 +23,12 @@ use crate::telemetry::Telemetry;
 const REGISTRATION_BACKOFF: Duration = Duration::from_millis(200);
 
 /// The lifecycle state of a broker. The numbers are those of Kafka's BrokerState metric.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
     /// The broker has not started.
     NotRunning = 0,
     /// The broker is registering and catching up with the metadata.
+    #[default]
     Starting = 1,
     /// The broker serves requests.
     Running = 3,
@@ -38,7 +39,7 @@ pub enum Stage {
 }
 
 /// The broker's lifecycle state.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Life {
     pub(crate) stage: Stage,
 
@@ -50,20 +51,6 @@ pub(crate) struct Life {
     pub(crate) ending: Option<String>,
     /// The indexes of the log directories whose disks hang.
     pub(crate) hanging: BTreeSet<usize>,
-}
-
-impl Life {
-    /// Returns the state of a broker that is starting.
-    pub(crate) fn starting() -> Watched<Life> {
-        let life = Life {
-            stage: Stage::Starting,
-            may_stop: false,
-            offline: BTreeMap::new(),
-            ending: None,
-            hanging: BTreeSet::new(),
-        };
-        Watched::new(ranks::PUBLISHED_STATE, life, Offset::ZERO)
-    }
 }
 
 /// The broker of this node.
@@ -97,7 +84,6 @@ impl Broker {
     }
 
     pub(crate) fn change(&self, act: impl FnOnce(&mut Life)) {
-        let ((), woken) = self.life.update_and_wake(act);
-        drop(woken);
+        drop(self.life.update_and_wake(act));
     }
 }

@@ -63,12 +63,8 @@ impl Node {
             let (id, broker, peers) = (other.id, Arc::clone(&self.broker), self.broker.heartbeat_peers.another());
             Box::pin(async move {
                 let volumes = broker.volumes_of(id, &peers).await;
-                (
-                    id,
-                    volumes
-                        .inspect_err(|error| tracing::warn!("cannot check the free space of broker {id}: {error}"))
-                        .ok(),
-                )
+                let warn = |error: &PeerError| tracing::warn!("cannot check the free space of broker {id}: {error}");
+                (id, volumes.inspect_err(warn).ok())
             }) as BoxFuture<Report>
         });
         all(asked.collect()).await

@@ -120,11 +120,6 @@ impl Node {
         self.broker.view.image()
     }
 
-    /// Waits until the published metadata satisfies a condition, which must not take a lock.
-    pub async fn image_satisfies(&self, condition: impl Fn(&Image) -> bool) {
-        self.broker.view.image_satisfies(condition).await;
-    }
-
     /// Returns the client telemetry.
     pub fn telemetry(&self) -> &Telemetry {
         &self.broker.telemetry

@@ -138,7 +138,7 @@ impl Queues {
             if !config.delivery.creates_dead_letter_topics {
                 return refuse("must exist, unless errors.deadletterqueue.auto.create.topics.enable is true");
             }
-            self.controller.create_topics(vec![creatable(name)]).await;
+            self.controller.create_topics(None, vec![creatable(name)]).await;
             before(self.disks.sleep(TIMEOUT), self.view.image_satisfies(|image| image.topics.by_text(name).is_some()))
                 .await;
         }

@@ -55,17 +55,6 @@ impl Record {
     /// The key of the record header that holds the owner. Kafka's value has no field for it, and Kafka ignores headers.
     pub const OWNER_HEADER: &[u8] = b"owner";
 
-    /// Returns the value of the header [`Record::OWNER_HEADER`], if the record has one.
-    pub fn owner_header(&self) -> Option<Vec<u8>> {
-        self.owner.as_ref().and_then(write_owner)
-    }
-
-    /// Sets the owner from the value of the header [`Record::OWNER_HEADER`]. A malformed value is ignored.
-    #[must_use]
-    pub fn with_owner_header(self, header: Option<&[u8]>) -> Record {
-        Record { owner: header.and_then(read_owner), ..self }
-    }
-
     /// Returns the key and the value, in the format for the cluster's `transaction.version`.
     ///
     /// # Errors

@@ -293,7 +293,7 @@ impl<To> Shard<To> {
     ) -> Result<(), ErrorCode> {
         if let Some(current) = self.table.get(id) {
             let growth = bytes_of_partitions(next).saturating_sub(bytes_of_partitions(current));
-            let fits = growth == 0 || self.table.partition_bytes() + growth <= self.settings.bytes_max;
+            let fits = growth == 0 || self.table.partition_bytes + growth <= self.settings.bytes_max;
             return if fits { Ok(()) } else { Err(ErrorCode::CoordinatorNotAvailable) };
         }
         // A table that was loaded beyond its limit stops growing, but does not have to shrink.

@@ -31,7 +31,7 @@ pub struct Table {
     /// The memory of each owner's ids.
     pub(crate) owners: Tally<Owner>,
     /// The memory of the partitions of all transactions.
-    partition_bytes: usize,
+    pub(crate) partition_bytes: usize,
 }
 
 /// The size of a table.
@@ -72,11 +72,6 @@ impl Table {
     /// Returns the memory of the ids.
     pub fn id_bytes(&self) -> usize {
         self.owners.total()
-    }
-
-    /// Returns the memory of the partitions of all transactions.
-    pub(crate) fn partition_bytes(&self) -> usize {
-        self.partition_bytes
     }
 
     /// Returns the ids whose transactions have timed out. This includes a transaction that began far in the future by

@@ -10,6 +10,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use ottla_transactions::record::{read_owner, write_owner};
 use ottla_transactions::{
     Ending, Host, Outcome, Producer, Record, Reply, Request, Settings, Shard, Transaction, TransactionVersion,
     TransactionalId,
@@ -140,7 +141,7 @@ impl Node {
         let mut shard = Shard::new(SETTINGS);
         for (offset, (key, value, owner)) in (0..).zip(&self.log) {
             let record = Record::from_bytes(key, value.as_deref()).unwrap().unwrap();
-            shard.replay(Offset(offset), &record.with_owner_header(owner.as_deref()));
+            shard.replay(Offset(offset), &Record { owner: owner.as_deref().and_then(read_owner), ..record });
         }
         shard
     }
@@ -181,7 +182,7 @@ impl Host<String> for Node {
             });
             let format = if value.as_ref().is_some_and(|value| value[1] == 0) { " (format 0)" } else { "" };
             self.happened.push(format!("log {} {state}{format}", record.id));
-            self.log.push((key, value, record.owner_header()));
+            self.log.push((key, value, record.owner.as_ref().and_then(write_owner)));
         }
         Ok(first)
     }

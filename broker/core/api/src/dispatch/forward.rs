@@ -40,7 +40,7 @@ pub(super) fn forward(apis: &Arc<Apis>, context: &Context<'_>, frame: &[u8], beg
                             node.runtime().sleep_until(node.runtime().now().instant + DEPOSED_GRACE).await;
                         };
                         let envelope = wrap(&late.peer, &frame);
-                        let asked = before(deposed, node.controller.forward(&address, &envelope, timeout)).await;
+                        let asked = before(deposed, node.controller.peers.send(&address, &envelope, timeout)).await;
                         let Some(answer) = asked else { continue };
                         match answer.and_then(|answer| Ok(unwrap_response(&answer.read()?, late.head))) {
                             Ok(Some(answer)) => return answer,

@@ -140,7 +140,7 @@ fn spawn_creation(apis: &Apis, author: Option<Author>, mut topics: Vec<Creatable
     let Some(reservation) = apis.creating.reserve(&mut topics) else { return };
     let controller = Arc::clone(&apis.node.controller);
     apis.node.runtime().spawn(Box::pin(async move {
-        controller.create_topics_for(author, topics).await;
+        controller.create_topics(author, topics).await;
         drop(reservation);
     }));
 }

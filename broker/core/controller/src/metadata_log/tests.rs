@@ -37,7 +37,7 @@ fn unfinished_snapshots_are_deleted_at_startup() {
     let mut log = open(folder.path(), LogSettings::default());
     let id = SnapshotId { end: Offset(2), epoch: LeaderEpoch(1) };
     drop(log.begin_snapshot(id).unwrap());
-    let unfinished = log.folder().join(id.file_name() + ".part");
+    let unfinished = log.folder.join(id.file_name() + ".part");
     assert!(unfinished.exists());
     drop(log);
     open(folder.path(), LogSettings::default());
@@ -50,7 +50,7 @@ fn a_partly_appended_fetch_reports_the_control_records_that_reached_the_log() {
     let segment_bytes = batch(0).len() as u32;
     let mut log = open(folder.path(), LogSettings { segment_bytes, ..LogSettings::default() });
     // The second batch needs a new segment, which cannot be created.
-    std::fs::create_dir(log.folder().join("00000000000000000001.log")).unwrap();
+    std::fs::create_dir(log.folder.join("00000000000000000001.log")).unwrap();
     let mut reported = Vec::new();
     let appended =
         log.append_replicated(&[0, 1].map(batch).concat(), Now::default(), &mut |offset, _| reported.push(offset));
@@ -68,7 +68,7 @@ fn a_fetched_snapshot_is_verified_and_a_failed_one_leaves_no_file() {
     let mut flipped = whole.clone();
     flipped[truncated.len() - 2] ^= 1;
     let unfinished = |log: &MetadataLog| {
-        log.files.list(log.folder()).unwrap().iter().filter(|entry| is_unfinished(&entry.name)).count()
+        log.files.list(&log.folder).unwrap().iter().filter(|entry| is_unfinished(&entry.name)).count()
     };
     for (end, bytes, is_valid) in [(1, &whole[..], true), (2, truncated, false), (3, &flipped[..], false)] {
         let mut file = log.begin_snapshot(SnapshotId { end: Offset(end), epoch: LeaderEpoch(1) }).unwrap();
@@ -86,7 +86,7 @@ fn the_committed_offset_survives_a_restart_unless_its_file_or_its_records_are_da
     let mut log = reopen();
     log.append_replicated(&[0, 1, 2].map(batch).concat(), Now::default(), &mut |_, _| {}).unwrap();
     log.advance_high_watermark(Offset(2));
-    let file = log.folder().join("ottla-committed");
+    let file = log.folder.join("ottla-committed");
     drop(log);
     let mut log = reopen();
     assert_eq!((log.committed(), log.high_watermark()), (LogEnd::new(LeaderEpoch(1), Offset(2)), Offset::ZERO));

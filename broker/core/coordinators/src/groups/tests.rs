@@ -59,7 +59,7 @@ impl World {
     }
 
     fn lead(&self) {
-        self.coordinators.lead(&self.partition);
+        self.coordinators.host.lead(&self.partition);
         self.runtime.run();
     }
 
@@ -138,7 +138,7 @@ fn a_resigned_coordinator_refuses_late_requests() {
     assert_eq!(world.commit(), Ok(()));
     assert_eq!(world.names(), Ok(vec!["simple".to_owned()]));
     let late = world.coordinators.host.at(PartitionIndex(0)).unwrap();
-    world.coordinators.resign(PartitionIndex(0));
+    world.coordinators.host.resign(PartitionIndex(0));
     let told = world.runtime.start(late.ask(Request::List, None));
     world.runtime.run();
     assert_eq!(told.take(), Some(Err(ErrorCode::NotCoordinator)));
@@ -179,7 +179,7 @@ fn a_coordinator_without_its_log_returns_not_coordinator() {
     assert_eq!(world.commit(), Ok(()));
     drop(testing::close(&world.partition));
     assert_eq!(world.commit(), Err(ErrorCode::NotCoordinator));
-    world.coordinators.resign(PartitionIndex(0));
+    world.coordinators.host.resign(PartitionIndex(0));
     world.lead();
     assert_eq!(world.commit(), Err(ErrorCode::NotCoordinator));
 }
@@ -216,7 +216,7 @@ fn unknown_records_are_skipped_and_corrupt_ones_fail_the_load() {
     world.append(&[(&[0, 99, 1, 2, 3], Some(b"of a newer Kafka")), (&key, value.as_deref())]);
     world.lead();
     assert_eq!(world.names(), Ok(vec!["known".to_owned()]));
-    world.coordinators.resign(PartitionIndex(0));
+    world.coordinators.host.resign(PartitionIndex(0));
     world.append(&[(&key, Some(&[0, 99]))]);
     world.lead();
     assert_eq!(world.names(), Err(ErrorCode::NotCoordinator));
@@ -228,7 +228,7 @@ fn requests_wait_briefly_for_a_load_and_then_must_retry() {
     let world = World::new(folder.path());
     world.lead();
     assert_eq!(world.commit(), Ok(()));
-    world.coordinators.resign(PartitionIndex(0));
+    world.coordinators.host.resign(PartitionIndex(0));
     world.runtime.run();
     let before = world.partition.log_end();
 

@@ -27,7 +27,7 @@ const BATCH_RECORDS_MAX: usize = 16;
 
 /// The state shared by all shards of a node.
 #[derive(Debug)]
-pub(super) struct Context {
+pub(crate) struct Context {
     pub(super) config: ShareStateConfig,
     pub(super) pool: Pool,
     pub(super) view: Arc<ClusterView>,
@@ -37,7 +37,7 @@ pub(super) struct Context {
 
 /// The share partitions of one partition.
 #[derive(Debug)]
-pub(super) struct HostedShard {
+pub(crate) struct HostedShard {
     shard: Shard,
     snapshots_due: Instant,
     /// The log end at the previous round of snapshots.
@@ -75,7 +75,7 @@ impl HostedShard {
     fn append(&mut self, writer: &Writer<'_, Self>, records: &[Record]) -> Result<(), ErrorCode> {
         let encode = |record: &Record| record.to_bytes().map(|(key, value)| NewRecord { key, value, header: None });
         for batch in records.chunks(BATCH_RECORDS_MAX) {
-            let first = writer.append_of_any_size(batch.iter().map(encode))?;
+            let first = writer.append(batch.iter().map(encode), usize::MAX)?;
             for (offset, record) in (first.0..).zip(batch) {
                 let Ok(()) = self.shard.replay(Offset(offset), record);
             }

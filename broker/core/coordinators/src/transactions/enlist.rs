@@ -97,14 +97,17 @@ impl Transactions {
     }
 
     async fn enlist_once(&self, enlistment: Enlistment) -> Vec<ErrorCode> {
-        let shared = &self.shared;
+        let (shared, count) = (&self.shared, enlistment.partitions.len());
         let leader = locate(&shared.view.image(), &enlistment.id).and_then(|(_, leader)| leader);
         if leader == Some(shared.view.identity.node_id) {
             return self.enlist_here(enlistment).await;
         }
+        let failed = |code| vec![code; count];
         match leader.and_then(|leader| shared.view.address_of(leader)) {
-            Some(address) => shared.enlistments.send(address, enlistment).await,
-            None => vec![ErrorCode::CoordinatorNotAvailable; enlistment.partitions.len()],
+            Some(to) => {
+                shared.enlistments.send(to, enlistment).await.unwrap_or_else(|| failed(ErrorCode::NetworkException))
+            }
+            None => failed(ErrorCode::CoordinatorNotAvailable),
         }
     }
 }

@@ -129,7 +129,7 @@ impl Transactions {
         let has_moved = shared.view.image_satisfies(|image| {
             partitions.iter().all(|one| described(image, one).is_none_or(|now| now.leader != leader))
         });
-        before(has_moved, sent).await
+        before(has_moved, sent).await.flatten()
     }
 }
 

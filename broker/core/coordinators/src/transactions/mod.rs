@@ -20,17 +20,16 @@ use ottla_config::memory::Part;
 use ottla_metadata::Image;
 use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
-use ottla_replicas::partition::Partition;
 use ottla_transactions::table::Table;
 use ottla_transactions::{Reply, Request, Transaction, TransactionalId};
 use ottla_vocabulary::{Duration, NodeId, PartitionIndex, Principal};
 use ottla_waiting::{BoxFuture, Disks, LogLimit, Timer, all};
 use ottla_wire::ErrorCode;
 
-use self::batching::Batcher;
 pub use self::enlist::Enlistment;
 use self::markers::MarkerRequest;
 use self::shard::{Context, HostedShard, Step};
+use crate::batcher::Batcher;
 use crate::host::{Host, some_at_a_time};
 use crate::hosted::{Coordinator, Limits};
 use crate::metrics::CoordinatorMetrics;
@@ -107,17 +106,14 @@ impl Transactions {
         let (config, gauges) = (view.config(), Arc::<Gauges>::default());
         let buffer = ("transaction.state.log.load.buffer.size", config.transactions.load_buffer_bytes);
         let limits = Limits::new(&config, Part::Transactions, buffer, COMMIT_TIMEOUT);
+        let context = |this: &Weak<Shared>| Context::new(Weak::clone(this), &config, Arc::clone(&gauges));
         let shared = Arc::new_cyclic(|this| Shared {
-            coordinators: Host::new(
-                Context::new(Weak::clone(this), &config, Arc::clone(&gauges)),
-                limits,
-                disks.clone(),
-            ),
+            coordinators: Host::new(context(this), limits, disks.clone()),
             log_limit: LogLimit::default(),
             refusal_log_limit: LogLimit::default(),
-            enlistments: Batcher::new(peers.another(), disks.clone()),
-            markers: Batcher::new(peers.another(), disks.clone()),
-            gauges,
+            enlistments: Batcher::new(peers.another(), disks.clone(), COMMIT_TIMEOUT),
+            markers: Batcher::new(peers.another(), disks.clone(), COMMIT_TIMEOUT),
+            gauges: Arc::clone(&gauges),
             pool: Pool::new(&view, Part::Transactions, 50),
             view,
             replicas,
@@ -128,14 +124,8 @@ impl Transactions {
         Transactions { shared }
     }
 
-    /// Coordinates the transactions of a partition that this node leads.
-    pub(crate) fn lead(&self, partition: &Arc<Partition>) {
-        self.shared.coordinators.lead(partition);
-    }
-
-    /// Stops coordinating the transactions of a partition.
-    pub(crate) fn resign(&self, index: PartitionIndex) {
-        self.shared.coordinators.resign(index);
+    pub(crate) fn host(&self) -> &Host<HostedShard> {
+        &self.shared.coordinators
     }
 
     /// Sends a request to the coordinator of a transactional id, and waits until its reply is committed. `client` is

@@ -6,6 +6,7 @@ use std::sync::{Arc, Weak};
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::image::features::TRANSACTION_VERSION;
+use ottla_transactions::record::{read_owner, write_owner};
 use ottla_transactions::table::{Counts, Table, bytes_of_partitions};
 use ottla_transactions::{
     Ending, Host, Producer, ProducerEvent, Record, Reply, Settings, Shard, State, TransactionVersion, TransactionalId,
@@ -25,7 +26,7 @@ const IDS_BYTES_MAX: usize = 256 << 20;
 
 /// The state shared by all shards of a node.
 #[derive(Debug)]
-pub(super) struct Context {
+pub(crate) struct Context {
     /// Weak, because it owns the shards.
     shared: Weak<Shared>,
     settings: Settings,
@@ -47,7 +48,7 @@ impl Context {
 
 /// The transactional ids of one partition.
 #[derive(Debug)]
-pub(super) struct HostedShard {
+pub(crate) struct HostedShard {
     shard: Shard<To<Reply>>,
     shared: Weak<Shared>,
     gauges: Arc<Gauges>,
@@ -120,8 +121,8 @@ impl Hosted for HostedShard {
         // No coordinator writes to this topic in a transaction.
         let Entry::Record { offset, producer: None, key, value, headers, .. } = entry else { return Ok(Kind::Unknown) };
         let Some(record) = Record::from_bytes(key, value)? else { return Ok(Kind::Unknown) };
-        let owner = headers.last(Record::OWNER_HEADER).and_then(|header| header.value);
-        self.shard.replay(offset, &record.with_owner_header(owner));
+        let owner = headers.last(Record::OWNER_HEADER).and_then(|header| read_owner(header.value?));
+        self.shard.replay(offset, &Record { owner, ..record });
         Ok(Kind::Known)
     }
 
@@ -203,16 +204,14 @@ impl Host<To<Reply>> for Step<'_, '_> {
         records.iter().try_for_each(|record| self.reserve(record))?;
         let version = self.version();
         let encoded = records.iter().map(|record| {
-            let header = record.owner_header().map(|owner| (Record::OWNER_HEADER, owner));
+            let header = record.owner.as_ref().and_then(write_owner).map(|owner| (Record::OWNER_HEADER, owner));
             record.to_bytes(version).map(|(key, value)| NewRecord { key, value, header })
         });
         // An open transaction must be able to end. Its final records are at most a few bytes larger than one that was
         // already accepted.
         let mut states = records.iter().filter_map(|record| record.transaction.as_ref()).map(|one| one.state);
-        if states.any(|state| matches!(state, State::Prepare(_) | State::Complete(_))) {
-            return self.writer.append_of_any_size(encoded);
-        }
-        self.writer.append(encoded)
+        let is_ending = states.any(|state| matches!(state, State::Prepare(_) | State::Complete(_)));
+        self.writer.append(encoded, if is_ending { usize::MAX } else { self.writer.batch_bytes_max() })
     }
 
     fn reply(&mut self, to: To<Reply>, reply: Reply) {

@@ -19,7 +19,7 @@ impl<To> Shard<To> {
             self.with_group(now, &who.group, |group, out| code = group.accept_heartbeat(&who.member, out));
         }
         self.events.on_refused(now, &who.group, &who.member, &code.into());
-        self.out(now).reply(to, Reply::Heartbeat(code));
+        self.reply(to, Reply::Heartbeat(code));
     }
 }
 

@@ -79,9 +79,7 @@ impl<To> Shard<To> {
             None
         };
         if let Some(error) = refusal {
-            self.events.on_refused_join(now, &join, error);
-            self.out(now).reply(to, Reply::Join(Joined::refused(join.member, error)));
-            return;
+            return self.out(now).refuse_join(to, &join, error);
         }
         let id = join.group.clone();
         self.groups.entry(id.clone()).or_insert_with(|| Group::new(id.clone()));
@@ -92,10 +90,6 @@ impl<To> Shard<To> {
 
 impl<To> Group<To> {
     fn join(&mut self, join: Join, to: To, out: &mut Out<'_, To>) {
-        let refuse = |to, join: Join, error, out: &mut Out<'_, To>| {
-            out.events.on_refused_join(out.now, &join, error);
-            out.reply(to, Reply::Join(Joined::refused(join.member, error)));
-        };
         if !self.has_room_for(&join.member, out.settings.size_max) {
             out.events.on_refused_join(out.now, &join, ErrorCode::GroupMaxSizeReached);
             let nobody = MemberId::new("");
@@ -114,7 +108,7 @@ impl<To> Group<To> {
             return out.reply(to, Reply::Join(Joined::refused(join.member, ErrorCode::GroupMaxSizeReached)));
         }
         if !self.supports(&join.protocol_type, &join.protocols) {
-            return refuse(to, join, ErrorCode::InconsistentGroupProtocol, out);
+            return out.refuse_join(to, &join, ErrorCode::InconsistentGroupProtocol);
         }
         if join.member.as_str().is_empty() {
             self.join_new(join, to, out);
@@ -122,7 +116,7 @@ impl<To> Group<To> {
             let id = join.member.clone();
             self.add_member(id, join, to, out);
         } else if let Err(error) = self.check_member(&join.member, join.instance.as_deref()) {
-            refuse(to, join, error, out);
+            out.refuse_join(to, &join, error);
         } else {
             self.join_again(&join, to, out);
         }
@@ -210,14 +204,8 @@ impl<To> Group<To> {
         let leads = self.is_leader(&join.member);
         match self.state {
             // The member missed the response for this generation, so repeat it.
-            State::CompletingRebalance if is_unchanged => {
-                let joined = self.joined(&join.member, false);
-                out.reply(to, Reply::Join(joined));
-            }
-            State::Stable if is_unchanged && !leads => {
-                let joined = self.joined(&join.member, false);
-                out.reply(to, Reply::Join(joined));
-            }
+            State::CompletingRebalance if is_unchanged => out.reply(to, Reply::Join(self.joined(&join.member, false))),
+            State::Stable if is_unchanged && !leads => out.reply(to, Reply::Join(self.joined(&join.member, false))),
             // The member changed its protocols, or it is the leader, which rejoins when topics or partitions change.
             State::Stable | State::CompletingRebalance | State::PreparingRebalance | State::Empty => {
                 let id = join.member.clone();

@@ -21,7 +21,7 @@ impl<To> Shard<To> {
             });
             Ok(answers)
         };
-        self.out(now).reply(to, Reply::Leave(reply));
+        self.reply(to, Reply::Leave(reply));
     }
 }
 

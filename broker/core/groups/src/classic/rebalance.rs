@@ -127,12 +127,9 @@ impl<To> Group<To> {
         if self.leader.as_ref().is_some_and(joined) {
             return true;
         }
-        let candidate = self.members.values().find(|member| member.joining.is_some()).map(|member| member.id.clone());
-        let found = candidate.is_some();
-        if found {
-            self.leader = candidate;
-        }
-        found
+        let Some(candidate) = self.members.values().find(|member| member.joining.is_some()) else { return false };
+        self.leader = Some(candidate.id.clone());
+        true
     }
 
     /// Removes the members that joined but never synced. The generation might otherwise never become stable.
@@ -149,20 +146,14 @@ impl<To> Group<To> {
     /// Changes the state and cancels the previous phase's timer. The sync timer keeps running in Stable.
     pub(crate) fn enter(&mut self, state: State, out: &mut Out<'_, To>) {
         if state != State::Stable {
-            self.stop_waiting(out);
+            out.timers.cancel(self.timer.take());
         }
         self.state = state;
         self.since = Some(out.now.wall);
     }
 
     fn wait_for_joins(&mut self, wait: Duration, out: &mut Out<'_, To>) {
-        self.stop_waiting(out);
+        out.timers.cancel(self.timer.take());
         self.timer = Some(out.timers.at(out.now.instant + wait, Timer::Join(self.id.clone())));
-    }
-
-    fn stop_waiting(&mut self, out: &mut Out<'_, To>) {
-        if let Some(timer) = self.timer.take() {
-            out.timers.cancel(timer);
-        }
     }
 }

@@ -21,7 +21,7 @@ impl<To> Shard<To> {
         match refusal {
             Some(error) => {
                 self.events.on_refused(now, &sync.who.group, &sync.who.member, &error.into());
-                self.out(now).reply(to, Reply::Sync(Synced::refused(error)));
+                self.reply(to, Reply::Sync(Synced::refused(error)));
             }
             None => self.with_group(now, &sync.who.group.clone(), |group, out| group.sync(sync, to, out)),
         }

@@ -59,6 +59,12 @@ impl TargetEpoch {
         let interval_ms = i64::try_from(assignment_interval.as_millis()).unwrap_or(i64::MAX);
         TargetEpoch { epoch, at: Timestamp(now.0.saturating_sub(interval_ms).max(0)) }
     }
+
+    /// Returns the rest of the assignment interval since this target. It is zero if the wall clock was set back.
+    pub(crate) fn time_left(self, assignment_interval: Duration, now: Timestamp) -> Duration {
+        let elapsed = u64::try_from(now.0.saturating_sub(self.at.0)).map(Duration::from_millis);
+        elapsed.map_or(Duration::ZERO, |elapsed| assignment_interval.saturating_sub(elapsed))
+    }
 }
 
 /// A member's identity and subscription.

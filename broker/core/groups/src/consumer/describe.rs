@@ -1,7 +1,6 @@
 //! ConsumerGroupDescribe: the epochs of a consumer group, and its members with their current and target assignments.
 
 use ottla_vocabulary::{GroupId, MemberId};
-use ottla_wire::ErrorCode;
 
 use super::change::{Partitions, Profile};
 use super::group::State;
@@ -41,8 +40,8 @@ pub struct DescribedMember {
 
 impl<To> Shard<To> {
     pub(crate) fn describe_consumer_group(&self, id: &GroupId) -> Result<Description, Refusal> {
-        let group = self.consumers.get(id).ok_or_else(|| self.no_consumer_group(id))?;
-        let members = group.members().map(|(member, profile)| DescribedMember {
+        let group = self.consumers.get(id).ok_or_else(|| self.not_found("consumer", id))?;
+        let members = group.members.iter().map(|(member, profile)| DescribedMember {
             member: member.clone(),
             epoch: group.current(member).epoch,
             profile: profile.clone(),
@@ -56,11 +55,5 @@ impl<To> Shard<To> {
             assignor: group.assignor(&self.settings.consumer),
             members: members.collect(),
         })
-    }
-
-    /// Returns the error for a name that is not that of a consumer group.
-    pub(super) fn no_consumer_group(&self, id: &GroupId) -> Refusal {
-        let reason = if self.has_group(id) { "is not a consumer group" } else { "not found" };
-        Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {id} {reason}."))
     }
 }

@@ -11,7 +11,7 @@ use super::finish::Finish;
 use super::group::ConsumerGroup;
 use super::request::Refusal;
 use super::topics::Cluster;
-use crate::events::{Cause, Event};
+use crate::events::{Cause, Event, Events};
 use crate::record::Record;
 use crate::settings::{Settings, Timing};
 use crate::shard::Shard;
@@ -49,7 +49,7 @@ impl Draft<'_> {
 
     /// Notes an event about a current member.
     pub(super) fn add_event(&mut self, cause: Cause, id: &MemberId, reason: Option<&str>) {
-        if let Some(one) = self.group.member(id) {
+        if let Some(one) = self.group.members.get(id) {
             self.finish.events.add(Event::of_member(cause, id, &one.client_id, &one.client_host).with_reason(reason));
         }
     }
@@ -80,7 +80,14 @@ impl<To> Shard<To> {
             cluster: &self.cluster,
             settings: &self.settings,
             timing: self.settings.timing_of(self.cluster.image(), id),
-            finish: Finish::new(id.clone()),
+            finish: Finish {
+                group: id.clone(),
+                keep_alive: None,
+                hashed_with: None,
+                resolved: None,
+                migration: None,
+                events: Events::default(),
+            },
             group: self.consumers.get_mut(id).unwrap_or(&mut new),
             records: Vec::new(),
             undo: Vec::new(),

@@ -10,10 +10,10 @@ use ottla_wire::ErrorCode;
 
 use super::PROTOCOL_TYPE;
 use super::change::{ClassicProfile, MemberState, Profile};
-use super::deadlines::Step;
 use super::draft::Draft;
 use super::group::{ConsumerGroup, State};
 use super::request::Refusal;
+use crate::deadlines::Step;
 use crate::events::Cause;
 use crate::group::{choose_protocol, common_protocols};
 use crate::request::{Identity, Join, Joined, Leaving, Reply, Sync, Synced};
@@ -28,20 +28,16 @@ impl<To> Shard<To> {
         };
         match self.draft(now, &join.group, |draft| draft.classic_join(join).map(Reply::Join)) {
             Ok(drafted) => self.conclude(now, drafted, to, failed),
-            Err(refusal) => {
-                self.events.on_refused_join(now, join, refusal.code);
-                self.out(now).reply(to, Reply::Join(Joined::refused(join.member.clone(), refusal.code)));
-            }
+            Err(refusal) => self.out(now).refuse_join(to, join, refusal.code),
         }
     }
 
     pub(crate) fn emulate_sync(&mut self, now: Now, sync: &Sync, to: To) {
-        let refused = |code| Reply::Sync(Synced::refused(code));
         match self.draft(now, &sync.who.group, |draft| draft.classic_sync(sync).map(Reply::Sync)) {
             Ok(drafted) => self.conclude(now, drafted, to, |_, code| Reply::Sync(Synced::refused(code))),
             Err(refusal) => {
                 self.events.on_refused(now, &sync.who.group, &sync.who.member, &refusal);
-                self.out(now).reply(to, refused(refusal.code));
+                self.reply(to, Reply::Sync(Synced::refused(refusal.code)));
             }
         }
     }
@@ -51,7 +47,7 @@ impl<To> Shard<To> {
             Ok(drafted) => self.conclude(now, drafted, to, |_, code| Reply::Heartbeat(code)),
             Err(refusal) => {
                 self.events.on_refused(now, &who.group, &who.member, &refusal);
-                self.out(now).reply(to, Reply::Heartbeat(refusal.code));
+                self.reply(to, Reply::Heartbeat(refusal.code));
             }
         }
     }
@@ -60,7 +56,7 @@ impl<To> Shard<To> {
     pub(crate) fn emulate_leave(&mut self, now: Now, group: &GroupId, members: Vec<Leaving>, to: To) {
         match self.draft(now, group, |draft| Ok(Reply::Leave(Ok(draft.classic_leave(members))))) {
             Ok(drafted) => self.conclude(now, drafted, to, |_, code| Reply::Leave(Err(code))),
-            Err(refusal) => self.out(now).reply(to, Reply::Leave(Err(refusal.code))),
+            Err(refusal) => self.reply(to, Reply::Leave(Err(refusal.code))),
         }
     }
 }
@@ -76,7 +72,7 @@ impl Draft<'_> {
         }
         let is_new = join.member.as_str().is_empty();
         let id = if is_new { MemberId::new(&join.unique) } else { join.member.clone() };
-        self.check_room(&id, join.instance.as_deref())?;
+        self.group().members.check_room("consumer", self.settings.consumer.size_max, &id, join.instance.as_deref())?;
         let preferred = join.protocols.first().filter(|_| self.group().supports(join));
         let preferred = preferred.ok_or(ErrorCode::InconsistentGroupProtocol)?;
         if is_new && join.requires_member_id {
@@ -87,7 +83,7 @@ impl Draft<'_> {
         let has_replaced_consumer = self.admit_classic(&id, join.instance.as_deref(), is_new)?;
 
         let millis = |timeout: Duration| i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
-        let old = self.group().member(&id);
+        let old = self.group().members.get(&id);
         let profile = Profile {
             instance: join.instance.clone().or_else(|| old?.instance.clone()),
             rack: subscription.rack.or_else(|| old?.rack.clone()),
@@ -123,9 +119,9 @@ impl Draft<'_> {
     fn admit_classic(&mut self, id: &MemberId, instance: Option<&str>, is_new: bool) -> Result<bool, Refusal> {
         let Some(instance) = instance else { return Ok(false) };
         if !is_new {
-            return self.group().check_member(self.id.as_str(), id, Some(instance)).map(|()| false);
+            return self.group().members.check(self.id, id, Some(instance)).map(|()| false);
         }
-        let Some(old) = self.group().static_member(instance).cloned() else { return Ok(false) };
+        let Some(old) = self.group().members.instances.get(instance).cloned() else { return Ok(false) };
         let was_classic = self.group().is_classic(&old);
         self.replace_member(&old, id);
         Ok(!was_classic)
@@ -173,12 +169,12 @@ impl Draft<'_> {
         let answers = members.into_iter().map(|leaving| {
             let instance = leaving.instance.as_deref();
             // An administrator names a static member by its instance id alone.
-            let named =
-                instance.filter(|_| leaving.member.as_str().is_empty()).and_then(|one| group.static_member(one));
+            let named = instance
+                .filter(|_| leaving.member.as_str().is_empty())
+                .and_then(|one| group.members.instances.get(one));
             let id = named.unwrap_or(&leaving.member);
-            let checked = group
-                .check_member(self.id.as_str(), id, instance)
-                .map(|()| leavers.insert(id.clone(), leaving.reason.clone()));
+            let checked =
+                group.members.check(self.id, id, instance).map(|()| leavers.insert(id.clone(), leaving.reason.clone()));
             (leaving, checked.err().map_or(ErrorCode::None, |refusal| refusal.code))
         });
         let answers = answers.collect();
@@ -193,8 +189,8 @@ impl Draft<'_> {
 impl ConsumerGroup {
     /// Checks that a request comes from a classic member in its current generation.
     fn check_classic(&self, who: &Identity) -> Result<&ClassicProfile, Refusal> {
-        self.check_member(who.group.as_str(), &who.member, who.instance.as_deref())?;
-        let classic = self.member(&who.member).and_then(|profile| profile.classic.as_ref());
+        self.members.check(&who.group, &who.member, who.instance.as_deref())?;
+        let classic = self.members.get(&who.member).and_then(|profile| profile.classic.as_ref());
         let classic = classic.ok_or(ErrorCode::UnknownMemberId)?;
         if self.current(&who.member).epoch == who.generation {
             Ok(classic)

@@ -5,8 +5,8 @@ use ottla_vocabulary::{GroupId, MemberId, Now, Offset};
 use ottla_wire::ErrorCode;
 
 use super::change::Change;
-use super::deadlines::Step;
 use super::draft::Drafted;
+use crate::deadlines::Step;
 use crate::events::Events;
 use crate::record::Record;
 use crate::request::Reply;
@@ -33,19 +33,6 @@ pub(super) enum Migration {
     Downgrade,
 }
 
-impl Finish {
-    pub(super) fn new(group: GroupId) -> Finish {
-        Finish {
-            group,
-            keep_alive: None,
-            hashed_with: None,
-            resolved: None,
-            migration: None,
-            events: Events::default(),
-        }
-    }
-}
-
 impl<To> Shard<To> {
     /// Appends the records of a draft, if it has any, and replies. `failed` builds the reply for a failed append.
     pub(super) fn conclude(
@@ -58,7 +45,7 @@ impl<To> Shard<To> {
         let Drafted { value: reply, records, finish } = drafted;
         if records.is_empty() {
             self.finish(now, finish, &[]);
-            self.out(now).reply(to, reply);
+            self.reply(to, reply);
         } else {
             let then = Box::new(Purpose::Answer { to, reply, failed });
             self.out(now).append(records, Purpose::Consumer { finish: Box::new(finish), then });
@@ -108,7 +95,9 @@ impl<To> Shard<To> {
         let group = self.consumers.entry(id.clone()).or_default();
         group.apply(change.clone());
         match change {
-            Change::Member(member, None) => group.notes.forget_member(member, &mut self.timers),
+            Change::Member(member, None) => {
+                self.timers.cancel(group.notes.deadlines.remove(member).and_then(|one| one.timer));
+            }
             Change::Pattern(pattern, None) => drop(group.notes.resolved.remove(pattern)),
             _ => {}
         }

@@ -5,12 +5,11 @@ mod memory;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_vocabulary::{Instant, MemberId, Offset, Timestamp};
-use ottla_wire::ErrorCode;
 
 use super::change::{Change, Current, GroupEpoch, Matches, MemberState, PartitionId, Partitions, Profile, TargetEpoch};
-use super::deadlines::Deadlines;
-use super::request::Refusal;
+use crate::deadlines::Deadlines;
 use crate::heap::trim;
+use crate::roster::Roster;
 
 /// The epochs of a group before its first record. Member epoch 0 means "joining", so no assignment can have it.
 pub(super) const FIRST_EPOCH: i32 = 1;
@@ -26,11 +25,13 @@ static JOINING: Current = Current {
     revoking: BTreeMap::new(),
 };
 
-/// The state of a consumer group, as tools show it.
+/// The state of a consumer or streams group, as tools show it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum State {
     /// It has no members.
     Empty,
+    /// The topics of a streams group are missing or have the wrong number of partitions.
+    NotReady,
     /// The target assignment is out of date.
     Assigning,
     /// Some members have not reached their target.
@@ -40,10 +41,14 @@ pub enum State {
 }
 
 impl State {
+    /// All states, in the order of their declaration.
+    pub const ALL: [State; 5] = [State::Empty, State::NotReady, State::Assigning, State::Reconciling, State::Stable];
+
     /// Returns Kafka's name of the state.
     pub fn as_str(self) -> &'static str {
         match self {
             State::Empty => "Empty",
+            State::NotReady => "NotReady",
             State::Assigning => "Assigning",
             State::Reconciling => "Reconciling",
             State::Stable => "Stable",
@@ -55,23 +60,21 @@ impl State {
 #[derive(Debug, Default)]
 pub(crate) struct ConsumerGroup {
     epoch: Option<GroupEpoch>,
-    legacy_topics: Option<Vec<u8>>,
+    pub(super) legacy_topics: Option<Vec<u8>>,
     target_epoch: Option<TargetEpoch>,
-    members: BTreeMap<MemberId, Box<Profile>>,
-    targets: BTreeMap<MemberId, Partitions>,
+    pub(crate) members: Roster<Profile>,
+    pub(super) targets: BTreeMap<MemberId, Partitions>,
     currents: BTreeMap<MemberId, Current>,
     patterns: BTreeMap<String, Matches>,
 
-    /// Static members by instance id.
-    instances: BTreeMap<String, MemberId>,
     /// The number of members that hold each partition. It exceeds 1 only in the middle of a compacted log.
     holders: BTreeMap<PartitionId, usize>,
     /// The number of members that subscribe to each topic name.
     topic_subscribers: BTreeMap<String, usize>,
     /// The number of members that subscribe to each regular expression.
-    pattern_subscribers: BTreeMap<String, usize>,
+    pub(super) pattern_subscribers: BTreeMap<String, usize>,
     /// The number of members that prefer each assignor.
-    assignor_votes: BTreeMap<String, usize>,
+    pub(super) assignor_votes: BTreeMap<String, usize>,
 
     pub(super) notes: Notes,
 }
@@ -100,10 +103,10 @@ impl ConsumerGroup {
             Change::Target(id, new) => Change::Target(id.clone(), put(&mut self.targets, id, new)),
             Change::Pattern(pattern, new) => Change::Pattern(pattern.clone(), put(&mut self.patterns, pattern, new)),
             Change::Member(id, new) => {
-                let old = self.members.remove(&id);
+                let old = self.members.profiles.remove(&id);
                 old.iter().for_each(|old| self.index(&id, old, false));
                 new.iter().for_each(|new| self.index(&id, new, true));
-                put(&mut self.members, id.clone(), new);
+                put(&mut self.members.profiles, id.clone(), new);
                 Change::Member(id, old)
             }
             Change::Current(id, new) => {
@@ -117,8 +120,10 @@ impl ConsumerGroup {
 
     fn index(&mut self, id: &MemberId, profile: &Profile, is_added: bool) {
         match &profile.instance {
-            Some(instance) if is_added => drop(self.instances.insert(instance.clone(), id.clone())),
-            Some(instance) if self.instances.get(instance) == Some(id) => drop(self.instances.remove(instance)),
+            Some(instance) if is_added => drop(self.members.instances.insert(instance.clone(), id.clone())),
+            Some(instance) if self.members.instances.get(instance) == Some(id) => {
+                self.members.instances.remove(instance);
+            }
             _ => {}
         }
         profile.topics.iter().for_each(|topic| count(&mut self.topic_subscribers, topic, is_added));
@@ -138,7 +143,7 @@ impl ConsumerGroup {
     pub(crate) fn tombstones(&self) -> Vec<Change> {
         let currents = self.currents.keys().map(|id| Change::Current(id.clone(), None));
         let targets = self.targets.keys().map(|id| Change::Target(id.clone(), None));
-        let members = self.members.keys().map(|id| Change::Member(id.clone(), None));
+        let members = self.members.ids().map(|id| Change::Member(id.clone(), None));
         let patterns = self.patterns.keys().map(|pattern| Change::Pattern(pattern.clone(), None));
         let assignment = currents.chain(targets).chain([Change::TargetEpoch(None)]);
         assignment.chain(members).chain(patterns).chain([Change::LegacyTopics(None), Change::Epoch(None)]).collect()
@@ -151,7 +156,7 @@ impl ConsumerGroup {
             self.target_epoch.map(|epoch| Change::TargetEpoch(Some(epoch))),
             self.legacy_topics.clone().map(|topics| Change::LegacyTopics(Some(topics))),
         ];
-        let members = self.members.iter().map(|(id, one)| Change::Member(id.clone(), Some(one.clone())));
+        let members = self.members.profiles.iter().map(|(id, one)| Change::Member(id.clone(), Some(one.clone())));
         let targets = self.targets.iter().map(|(id, one)| Change::Target(id.clone(), Some(one.clone())));
         let currents = self.currents.iter().map(|(id, one)| Change::Current(id.clone(), Some(one.clone())));
         let patterns = self.patterns.iter().map(|(text, one)| Change::Pattern(text.clone(), Some(one.clone())));
@@ -159,7 +164,7 @@ impl ConsumerGroup {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.members.is_empty()
+        self.members.profiles.is_empty()
     }
 
     pub(crate) fn state(&self) -> State {
@@ -167,7 +172,7 @@ impl ConsumerGroup {
             State::Empty
         } else if self.needs_target() {
             State::Assigning
-        } else if self.members.keys().all(|id| self.is_reconciled(id)) {
+        } else if self.members.ids().all(|id| self.is_reconciled(id)) {
             State::Stable
         } else {
             State::Reconciling
@@ -186,47 +191,12 @@ impl ConsumerGroup {
         self.target_epoch().epoch < self.epoch().epoch
     }
 
-    pub(super) fn legacy_topics(&self) -> Option<&[u8]> {
-        self.legacy_topics.as_deref()
-    }
-
-    pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = (&MemberId, &Profile)> + Clone {
-        self.members.iter().map(|(id, profile)| (id, &**profile))
-    }
-
-    pub(super) fn member(&self, id: &MemberId) -> Option<&Profile> {
-        self.members.get(id).map(|profile| &**profile)
-    }
-
-    pub(super) fn static_member(&self, instance: &str) -> Option<&MemberId> {
-        self.instances.get(instance)
-    }
-
     pub(super) fn is_classic(&self, id: &MemberId) -> bool {
-        self.member(id).is_some_and(|profile| profile.classic.is_some())
-    }
-
-    /// Checks that a member exists, and that it is the owner of the instance id, if it names one.
-    pub(super) fn check_member(&self, group: &str, id: &MemberId, instance: Option<&str>) -> Result<(), Refusal> {
-        let unknown = |message| Err(Refusal::new(ErrorCode::UnknownMemberId, message));
-        match instance.map(|instance| (instance, self.static_member(instance))) {
-            None if self.members.contains_key(id) => Ok(()),
-            None => unknown(format!("Member {id} is not a member of group {group}.")),
-            Some((_, Some(owner))) if owner == id => Ok(()),
-            Some((instance, None)) => unknown(format!("Instance id {instance} is unknown.")),
-            Some((instance, Some(owner))) => Err(Refusal::new(
-                ErrorCode::FencedInstanceId,
-                format!("Static member {id} with instance id {instance} was fenced by member {owner}."),
-            )),
-        }
+        self.members.get(id).is_some_and(|profile| profile.classic.is_some())
     }
 
     pub(super) fn target(&self, id: &MemberId) -> &Partitions {
         self.targets.get(id).unwrap_or(&NO_PARTITIONS)
-    }
-
-    pub(super) fn has_target(&self, id: &MemberId) -> bool {
-        self.targets.contains_key(id)
     }
 
     pub(crate) fn current(&self, id: &MemberId) -> &Current {
@@ -246,10 +216,6 @@ impl ConsumerGroup {
         self.patterns.get(pattern)
     }
 
-    pub(super) fn is_pattern_used(&self, pattern: &str) -> bool {
-        self.pattern_subscribers.contains_key(pattern)
-    }
-
     /// Returns the topics of a subscription. A topic may occur twice.
     pub(super) fn topics_of<'a>(&'a self, profile: &'a Profile) -> impl Iterator<Item = &'a String> {
         profile.topics.iter().chain(self.matches(&profile.pattern).into_iter().flat_map(|matches| &matches.topics))
@@ -259,11 +225,6 @@ impl ConsumerGroup {
     pub(crate) fn subscribed_topics(&self) -> BTreeSet<&str> {
         let matched = self.patterns.values().flat_map(|matches| &matches.topics);
         self.topic_subscribers.keys().chain(matched).map(String::as_str).collect()
-    }
-
-    /// Returns the assignors that members prefer, with their numbers of votes.
-    pub(super) fn assignor_votes(&self) -> &BTreeMap<String, usize> {
-        &self.assignor_votes
     }
 }
 

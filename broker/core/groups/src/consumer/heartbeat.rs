@@ -4,11 +4,12 @@ use ottla_vocabulary::{Duration, MemberId, Now, Timestamp};
 use ottla_wire::ErrorCode;
 
 use super::change::{Change, Current, Matches, MemberState, Profile};
-use super::deadlines::Step;
 use super::draft::Draft;
 use super::request::{Accepted, Answer, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refusal, Resolved};
+use crate::deadlines::Step;
 use crate::events::Cause;
 use crate::request::Reply;
+use crate::roster::check_epoch;
 use crate::shard::Shard;
 
 /// The minimum time between two resolutions of a regular expression, however many topics are created. Each one reads
@@ -21,15 +22,9 @@ impl<To> Shard<To> {
         let member = heartbeat.member.clone();
         // The log would reject the member's record too, but only after millions of names were indexed under the shard's
         // lock.
-        let bytes_max = self.settings.record_bytes_max;
-        let bytes: usize = heartbeat.topics.iter().flatten().map(|name| name.len() + 1).sum();
-        if bytes_max < bytes {
-            let message = format!(
-                "SubscribedTopicNames has {bytes} bytes, but max.message.bytes of __consumer_offsets allows {bytes_max}."
-            );
-            return self.out(now).reply(to, refused(Refusal::new(ErrorCode::InvalidRequest, message)));
-        }
-        let drafted = self.find_or_plan_upgrade(&id, heartbeat.epoch).and_then(|upgrade| {
+        let bytes = heartbeat.topics.iter().flatten().map(|name| name.len() + 1).sum();
+        let checked = self.settings.check_size("SubscribedTopicNames", bytes);
+        let drafted = checked.and_then(|()| self.find_or_plan_upgrade(&id, heartbeat.epoch)).and_then(|upgrade| {
             self.draft(now, &id, |draft| {
                 upgrade.into_iter().for_each(|changes| draft.upgrade(changes));
                 let answer = if heartbeat.epoch < JOIN { draft.leave(&heartbeat) } else { draft.heartbeat(heartbeat) };
@@ -39,10 +34,10 @@ impl<To> Shard<To> {
         match drafted {
             Err(refusal) => {
                 self.events.on_refused(now, &id, &member, &refusal);
-                self.out(now).reply(to, refused(refusal));
+                self.reply(to, refused(refusal));
             }
             Ok(drafted) if matches!(drafted.value, Reply::ConsumerHeartbeat(Answer::Resolve(_))) => {
-                self.out(now).reply(to, drafted.value);
+                self.reply(to, drafted.value);
             }
             Ok(drafted) => self.conclude(now, drafted, to, |_, code| refused(code.into())),
         }
@@ -56,9 +51,10 @@ fn refused(refusal: Refusal) -> Reply {
 impl Draft<'_> {
     fn heartbeat(&mut self, mut heartbeat: Heartbeat) -> Result<Answer, Refusal> {
         let id = heartbeat.member.clone();
-        self.check_room(&id, heartbeat.instance.as_deref())?;
+        let size_max = self.settings.consumer.size_max;
+        self.group().members.check_room("consumer", size_max, &id, heartbeat.instance.as_deref())?;
         self.admit(&heartbeat)?;
-        let pattern = heartbeat.pattern.as_ref().or(self.group().member(&id).map(|profile| &profile.pattern));
+        let pattern = heartbeat.pattern.as_ref().or(self.group().members.get(&id).map(|profile| &profile.pattern));
         let pattern = pattern.filter(|pattern| !pattern.is_empty());
         let resolved = heartbeat.resolved.take();
         if let Some(pattern) = pattern.filter(|pattern| resolved.is_none() && self.needs_resolving(pattern)) {
@@ -92,33 +88,25 @@ impl Draft<'_> {
         Ok(Answer::Accepted(accepted))
     }
 
-    /// Enforces `group.consumer.max.size`. A static member that replaces its predecessor needs no room.
-    pub(super) fn check_room(&self, id: &MemberId, instance: Option<&str>) -> Result<(), Refusal> {
-        let (group, size_max) = (self.group(), self.settings.consumer.size_max);
-        let is_known = group.member(id).is_some() || instance.and_then(|one| group.static_member(one)).is_some();
-        if is_known || group.members().len() < size_max {
-            return Ok(());
-        }
-        let message = format!("The consumer group has reached its maximum capacity of {size_max} members.");
-        Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message))
-    }
-
     /// Checks the identity and the epoch of the sender. A static member that joins replaces its predecessor.
     fn admit(&mut self, heartbeat: &Heartbeat) -> Result<(), Refusal> {
         let (group, id) = (self.group(), &heartbeat.member);
         if heartbeat.epoch != JOIN {
-            group.check_member(self.id.as_str(), id, heartbeat.instance.as_deref())?;
-            return check_epoch(group.current(id), heartbeat);
+            group.members.check(self.id, id, heartbeat.instance.as_deref())?;
+            let Current { epoch, previous_epoch, assigned, .. } = group.current(id);
+            let owned = heartbeat.owned.as_ref();
+            let owns_subset = || owned.is_some_and(|owned| owned.iter().all(|one| assigned.contains_key(one)));
+            return check_epoch("consumer", heartbeat.epoch, (*epoch, *previous_epoch), owns_subset);
         }
         let Some(instance) = &heartbeat.instance else { return Ok(()) };
-        let Some(owner) = group.static_member(instance).cloned() else { return Ok(()) };
+        let Some(owner) = group.members.instances.get(instance).cloned() else { return Ok(()) };
         // Classic static members never send a leave. The owner itself rejoins after it was fenced or missed the first
         // response.
         let is_released = group.is_classic(&owner) || group.current(&owner).epoch == LEAVE_TEMPORARILY;
         if !is_released && owner == *id {
             return Ok(());
         }
-        if !is_released || (owner != *id && group.member(id).is_some()) {
+        if !is_released || (owner != *id && group.members.get(id).is_some()) {
             let message = format!(
                 "Static member {id} with instance id {instance} cannot join the group because the instance id is owned by {owner} member."
             );
@@ -131,7 +119,7 @@ impl Draft<'_> {
     /// Hands a static member's place and partitions to its successor, without a new group epoch.
     pub(super) fn replace_member(&mut self, old: &MemberId, new: &MemberId) {
         let group = self.group();
-        let (profile, target) = (group.member(old).cloned().map(Box::new), group.target(old).clone());
+        let (profile, target) = (group.members.get(old).cloned().map(Box::new), group.target(old).clone());
         let current = Current { epoch: JOIN, previous_epoch: JOIN, ..group.current(old).clone() };
         self.delete_member(old);
         self.write(Change::Member(new.clone(), profile));
@@ -143,7 +131,7 @@ impl Draft<'_> {
     /// Returns the member's profile with the fields of the heartbeat, or `None` if the heartbeat certainly changes nothing.
     fn updated_profile(&self, heartbeat: Heartbeat) -> Option<Profile> {
         let Heartbeat { member, instance, rack, client_id, client_host, topics, pattern, assignor, .. } = heartbeat;
-        let old = self.group().member(&member);
+        let old = self.group().members.get(&member);
         let sets_nothing = rack.is_none() && topics.is_none() && pattern.is_none() && assignor.is_none();
         let is_same_client = |old: &Profile| {
             let is_same_instance = instance.is_none() || instance == old.instance;
@@ -169,7 +157,7 @@ impl Draft<'_> {
     /// Writes a member's profile if it has changed.
     pub(super) fn update_member(&mut self, id: &MemberId, profile: Profile) -> Updated {
         let nobody = Profile::default();
-        let old = self.group().member(id);
+        let old = self.group().members.get(id);
         if old == Some(&profile) {
             return Updated::default();
         }
@@ -217,20 +205,4 @@ pub(super) struct Updated {
     pub(super) has_new_subscription: bool,
     /// Whether the input of the assignor has changed.
     pub(super) needs_target: bool,
-}
-
-fn check_epoch(current: &Current, heartbeat: &Heartbeat) -> Result<(), Refusal> {
-    let (sent, known) = (heartbeat.epoch, current.epoch);
-    // The response with the new epoch may have been lost.
-    let owns_subset =
-        || heartbeat.owned.as_ref().is_some_and(|all| all.iter().all(|one| current.assigned.contains_key(one)));
-    if sent == known || (sent < known && sent == current.previous_epoch && owns_subset()) {
-        return Ok(());
-    }
-    let relation = if known < sent { "greater" } else { "smaller" };
-    let message = format!(
-        "The consumer group member has a {relation} member epoch ({sent}) than the one known by the group coordinator ({known}). \
-         The member must abandon all its partitions and rejoin."
-    );
-    Err(Refusal::new(ErrorCode::FencedMemberEpoch, message))
 }

@@ -3,15 +3,15 @@
 use ottla_vocabulary::{Duration, MemberId};
 
 use super::change::{Change, Current, Held, TargetEpoch};
-use super::deadlines::Step;
 use super::draft::Draft;
 use super::request::{Accepted, Answer, Heartbeat, LEAVE_TEMPORARILY, Refusal};
+use crate::deadlines::Step;
 use crate::events::Cause;
 
 impl Draft<'_> {
     pub(super) fn leave(&mut self, heartbeat: &Heartbeat) -> Result<Answer, Refusal> {
         let id = &heartbeat.member;
-        self.group().check_member(self.id.as_str(), id, heartbeat.instance.as_deref())?;
+        self.group().members.check(self.id, id, heartbeat.instance.as_deref())?;
         if heartbeat.epoch == LEAVE_TEMPORARILY {
             // The partitions are reserved for the successor until the session expires. It starts at epoch 0, so their
             // epochs are reset to 0.
@@ -32,7 +32,7 @@ impl Draft<'_> {
     /// Removes members and releases their partitions. The group becomes a classic group if only classic members remain.
     pub(super) fn remove_members(&mut self, ids: &[MemberId]) {
         for id in ids {
-            let pattern = self.group().member(id).map(|profile| profile.pattern.clone());
+            let pattern = self.group().members.get(id).map(|profile| profile.pattern.clone());
             self.delete_member(id);
             self.delete_pattern_if_unused(pattern.unwrap_or_default());
         }
@@ -56,7 +56,7 @@ impl Draft<'_> {
     }
 
     pub(super) fn delete_pattern_if_unused(&mut self, pattern: String) {
-        if self.group().matches(&pattern).is_some() && !self.group().is_pattern_used(&pattern) {
+        if self.group().matches(&pattern).is_some() && !self.group().pattern_subscribers.contains_key(&pattern) {
             self.write(Change::Pattern(pattern, None));
         }
     }

@@ -25,9 +25,9 @@ impl<To> Shard<To> {
         let not_found = |message| Err(Refusal::new(ErrorCode::GroupIdNotFound, message));
         match self.groups.get(id) {
             _ if self.consumers.contains_key(id) => Ok(None),
-            _ if epoch < JOIN || self.shares.contains_key(id) => Err(self.no_consumer_group(id)),
+            _ if epoch < JOIN || self.shares.contains_key(id) => Err(self.not_found("consumer", id)),
             _ if self.streams.contains_key(id) || (epoch != JOIN && self.has_group(id)) => {
-                Err(self.no_consumer_group(id))
+                Err(self.not_found("consumer", id))
             }
             _ if epoch != JOIN => not_found(format!("Consumer group {id} not found.")),
             None => Ok(None),
@@ -115,7 +115,7 @@ impl Draft<'_> {
 
     /// Returns whether the policy and the members allow a downgrade.
     pub(super) fn may_downgrade(&self) -> bool {
-        let mut members = self.group().members();
+        let mut members = self.group().members.iter();
         self.settings.consumer.migration_policy.allows_downgrade()
             && (1..=self.settings.size_max).contains(&members.len())
             && members.all(|(_, profile)| profile.classic.is_some())
@@ -162,7 +162,7 @@ impl Draft<'_> {
                     .write_assignment(group.current(id).held().collect::<Partitions>().into_iter(), subscription),
             })
         };
-        let members: Vec<GenerationMember> = group.members().map(member).collect::<Option<_>>()?;
+        let members: Vec<GenerationMember> = group.members.iter().map(member).collect::<Option<_>>()?;
         Some(Generation {
             protocol_type: PROTOCOL_TYPE.to_owned(),
             number: group.epoch().epoch,
@@ -177,6 +177,6 @@ impl Draft<'_> {
 impl ConsumerGroup {
     /// Returns the protocols of each classic member.
     pub(super) fn classic_offers(&self) -> impl Iterator<Item = &[Protocol]> + Clone {
-        self.members().filter_map(|(_, profile)| Some(profile.classic.as_ref()?.protocols.as_slice()))
+        self.members.iter().filter_map(|(_, profile)| Some(profile.classic.as_ref()?.protocols.as_slice()))
     }
 }

@@ -30,13 +30,12 @@ mod offsets;
 pub mod request;
 mod topics;
 
-pub(crate) use deadlines::Step;
 pub(crate) use embedded::read_subscription;
 pub(crate) use finish::Finish;
 pub use group::State;
 pub(crate) use group::{ConsumerGroup, put};
 pub(crate) use pace::shortest_interval;
-pub(crate) use record::{decode, read, write};
+pub(crate) use record::{decode, gather, list, read, write};
 pub(crate) use topics::Cluster;
 
 /// The protocol type of classic groups whose members are consumers.

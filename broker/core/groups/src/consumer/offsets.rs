@@ -24,7 +24,7 @@ impl ConsumerGroup {
         if (who.generation < 0 && self.is_empty()) || (request.is_transactional && is_anonymous) {
             return Ok(());
         }
-        let profile = self.member(&who.member).ok_or(ErrorCode::UnknownMemberId)?;
+        let profile = self.members.get(&who.member).ok_or(ErrorCode::UnknownMemberId)?;
         if profile.classic.is_none() && !knows_epochs && !request.is_transactional {
             return Err(ErrorCode::UnsupportedVersion);
         }
@@ -50,7 +50,7 @@ impl ConsumerGroup {
         if member.is_none() && epoch < 0 {
             return Ok(());
         }
-        let member = member.filter(|member| self.member(member).is_some()).ok_or(ErrorCode::UnknownMemberId)?;
+        let member = member.filter(|member| self.members.get(member).is_some()).ok_or(ErrorCode::UnknownMemberId)?;
         if self.current(member).epoch == epoch { Ok(()) } else { Err(self.wrong_epoch(member)) }
     }
 

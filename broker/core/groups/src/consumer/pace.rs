@@ -37,6 +37,6 @@ impl Draft<'_> {
             true => self.wait_for_next_target().min(quiet_for / 2),
             false => quiet_for / 2,
         };
-        wanted.max(shortest_interval(group.members().len())).min(self.timing.heartbeat_interval)
+        wanted.max(shortest_interval(group.members.profiles.len())).min(self.timing.heartbeat_interval)
     }
 }

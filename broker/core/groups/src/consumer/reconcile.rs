@@ -37,7 +37,7 @@ impl Draft<'_> {
         if is_waiting && !has_new_subscription {
             return Ok(None);
         }
-        let names = group.member(id).into_iter().flat_map(|profile| group.topics_of(profile));
+        let names = group.members.get(id).into_iter().flat_map(|profile| group.topics_of(profile));
         let topics: BTreeSet<TopicId> =
             names.filter_map(|name| self.cluster.topic(name)).map(|topic| topic.id).collect();
         let next =

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use ottla_vocabulary::{GroupId, MemberId, PartitionIndex, Timestamp, TopicId};
+use ottla_vocabulary::{GroupId, MemberId, PartitionIndex, Timestamp, TopicId, Uuid};
 use ottla_wire::consumer_group_current_member_assignment_value::TopicPartitions;
 use ottla_wire::consumer_group_member_metadata_value::{ClassicMemberMetadata, ClassicProtocol};
 use ottla_wire::consumer_group_target_assignment_member_value::TopicPartition;
@@ -51,7 +51,10 @@ pub(crate) fn write(group: &GroupId, change: &Change) -> Result<(Vec<u8>, Option
         }
         Change::Target(member, value) => {
             let key = ConsumerGroupTargetAssignmentMemberKey { group_id, member_id: member.as_str().into() };
-            (key.into(), value.as_ref().map(|target| target_value(target).into()))
+            let value = value.as_ref().map(|target| ConsumerGroupTargetAssignmentMemberValue {
+                topic_partitions: list(target, |topic_id, partitions| TopicPartition { topic_id, partitions }),
+            });
+            (key.into(), value.map(Into::into))
         }
         Change::Current(member, value) => {
             let key = ConsumerGroupCurrentMemberAssignmentKey { group_id, member_id: member.as_str().into() };
@@ -93,7 +96,10 @@ pub(crate) fn read(key: &GroupRecordKey<'_>, value: Option<&[u8]>) -> Result<Opt
             (&key.group_id, Change::TargetEpoch(decode(value)?.map(read)))
         }
         GroupRecordKey::ConsumerGroupTargetAssignmentMember(key) => {
-            (&key.group_id, Change::Target(MemberId::new(&key.member_id), decode(value)?.as_ref().map(read_target)))
+            let read = |one: ConsumerGroupTargetAssignmentMemberValue<'_>| {
+                gather(one.topic_partitions.iter().map(|topic| (topic.topic_id, topic.partitions)))
+            };
+            (&key.group_id, Change::Target(MemberId::new(&key.member_id), decode(value)?.map(read)))
         }
         GroupRecordKey::ConsumerGroupCurrentMemberAssignment(key) => {
             (&key.group_id, Change::Current(MemberId::new(&key.member_id), decode(value)?.as_ref().map(read_current)))
@@ -167,18 +173,18 @@ fn read_profile(value: ConsumerGroupMemberMetadataValue<'_>) -> Profile {
     }
 }
 
-fn target_value<'a>(target: &Partitions) -> ConsumerGroupTargetAssignmentMemberValue<'a> {
-    let topics = by_topic(target.iter().copied()).into_iter();
-    let topics = topics.map(|(topic, indexes)| TopicPartition { topic_id: topic.0, partitions: indexes.into() });
-    ConsumerGroupTargetAssignmentMemberValue { topic_partitions: topics.collect() }
+/// Lists partitions by topic.
+pub(crate) fn list<'a, T>(partitions: &Partitions, entry: impl Fn(Uuid, Array<'a, i32>) -> T) -> Array<'a, T> {
+    by_topic(partitions.iter().copied()).into_iter().map(|(topic, indexes)| entry(topic.0, indexes.into())).collect()
 }
 
-fn read_target(value: &ConsumerGroupTargetAssignmentMemberValue<'_>) -> Partitions {
-    let mut target = Partitions::new();
-    for topic in &value.topic_partitions {
-        target.extend(topic.partitions.iter().map(|index| (TopicId(topic.topic_id), PartitionIndex(index))));
+/// The inverse of [`list`].
+pub(crate) fn gather<'a>(topics: impl Iterator<Item = (Uuid, Array<'a, i32>)>) -> Partitions {
+    let mut partitions = Partitions::new();
+    for (topic, indexes) in topics {
+        partitions.extend(indexes.iter().map(|index| (TopicId(topic), PartitionIndex(index))));
     }
-    target
+    partitions
 }
 
 fn current_value<'a>(current: &Current) -> ConsumerGroupCurrentMemberAssignmentValue<'a> {

@@ -21,7 +21,7 @@ impl Draft<'_> {
         self.finish.hashed_with = Some(self.cluster.image().end);
         // Kafka 4.0 has no hash, and would rebalance the group if it came back without its list of topics.
         let is_current = |list| self.cluster.matches_legacy(list, &self.group().subscribed_topics());
-        if !has_changed && self.group().legacy_topics().is_some_and(is_current) {
+        if !has_changed && self.group().legacy_topics.as_deref().is_some_and(is_current) {
             return;
         }
         let (known, topics_hash) = (self.group().epoch(), self.cluster.hash(&self.group().subscribed_topics()));
@@ -29,7 +29,7 @@ impl Draft<'_> {
             self.write(Change::Epoch(Some(GroupEpoch { epoch: known.epoch.saturating_add(1), topics_hash })));
             self.finish.events.on_epoch(known.epoch.saturating_add(1), Cause::Topics);
         }
-        if self.group().legacy_topics().is_some() {
+        if self.group().legacy_topics.is_some() {
             self.write(Change::LegacyTopics(None));
         }
     }
@@ -40,7 +40,7 @@ impl Draft<'_> {
             return;
         }
         for (id, target) in self.assign() {
-            if !self.group().has_target(&id) || *self.group().target(&id) != target {
+            if self.group().targets.get(&id) != Some(&target) {
                 self.write(Change::Target(id, Some(target)));
             }
         }
@@ -49,15 +49,10 @@ impl Draft<'_> {
         self.write(Change::TargetEpoch(Some(target_epoch)));
     }
 
-    /// Returns the remaining assignment interval. It is zero if the wall clock was set back.
+    /// Returns the remaining assignment interval.
     pub(super) fn wait_for_next_target(&self) -> Duration {
-        let last = self.group().target_epoch().at;
-        match u64::try_from(self.now.wall.0.saturating_sub(last.0)) {
-            Ok(elapsed) if last.0 != 0 => {
-                self.timing.assignment_interval.saturating_sub(Duration::from_millis(elapsed))
-            }
-            _ => Duration::ZERO,
-        }
+        let last = self.group().target_epoch();
+        if last.at.0 == 0 { Duration::ZERO } else { last.time_left(self.timing.assignment_interval, self.now.wall) }
     }
 
     pub(super) fn assignor(&self) -> Assignor {
@@ -73,7 +68,7 @@ impl Draft<'_> {
         // Most members have the same subscription, whose topics are looked up once.
         let (mut known, mut subscriptions) = (BTreeMap::new(), Vec::<BTreeSet<usize>>::new());
         let mut members = Vec::new();
-        for (id, profile) in group.members() {
+        for (id, profile) in group.members.iter() {
             let subscription = *known.entry((&profile.topics, &profile.pattern)).or_insert_with(|| {
                 let names = group.topics_of(profile);
                 subscriptions.push(names.filter_map(|name| places.get(name.as_str()).copied()).collect());
@@ -87,14 +82,14 @@ impl Draft<'_> {
             racks: topic.partitions.values().map(|partition| self.cluster.racks(partition)).collect(),
         });
         let input = assignor::Input { topics: topics.collect(), subscriptions, members };
-        group.members().map(|(id, _)| id.clone()).zip(self.assignor().assign(&input)).collect()
+        group.members.ids().cloned().zip(self.assignor().assign(&input)).collect()
     }
 }
 
 impl ConsumerGroup {
     /// Returns the offered assignor that most members prefer. Among equals, the first of `group.consumer.assignors` wins.
     pub(super) fn assignor(&self, settings: &ConsumerGroupConfig) -> Assignor {
-        let votes = |assignor: &Assignor| self.assignor_votes().get(assignor.name()).copied().unwrap_or(0);
+        let votes = |assignor: &Assignor| self.assignor_votes.get(assignor.name()).copied().unwrap_or(0);
         settings
             .assignors
             .iter()

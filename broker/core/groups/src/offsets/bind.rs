@@ -16,19 +16,14 @@ impl<To> Shard<To> {
     pub(crate) fn bind_offsets(&mut self) {
         let (topics, mut records) = (&self.cluster.image().topics, Vec::new());
         for (group, offsets) in &self.offsets {
-            for (place @ (topic, partition), committed) in offsets {
+            for (place @ (topic, _), committed) in offsets {
                 // A record after a transaction's commit would take its place.
                 if !committed.topic_id.0.is_zero() || self.pending.contains(group, place) {
                     continue;
                 }
                 let committed =
                     topics.id_of(topic).map(|topic_id| Committed { topic_id, ..Committed::clone(committed) });
-                records.push(Record::Offset {
-                    group: group.clone(),
-                    topic: topic.clone(),
-                    partition: *partition,
-                    committed,
-                });
+                records.push(Record::offset(group, place, committed));
             }
         }
         let appends = self.background_batches(records, || Purpose::Keep);

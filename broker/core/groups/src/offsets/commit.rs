@@ -13,7 +13,7 @@ impl<To> Shard<To> {
     pub(crate) fn commit_offsets(&mut self, now: Now, request: OffsetCommit, to: To) {
         let Decision { records, reply } = self.decide_commit(now, request).map(Reply::OffsetCommit);
         if records.is_empty() {
-            self.out(now).reply(to, reply);
+            self.reply(to, reply);
         } else {
             self.out(now).append(records, Purpose::Answer { to, reply, failed });
         }

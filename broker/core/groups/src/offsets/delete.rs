@@ -30,7 +30,7 @@ pub(crate) struct Deletion<To> {
 impl<To> Shard<To> {
     pub(crate) fn delete_offsets(&mut self, now: Now, group: &GroupId, partitions: Vec<Partition>, to: To) {
         match self.plan_deletion(group, partitions) {
-            Err(error) => self.out(now).reply(to, Reply::OffsetDelete(Err(error))),
+            Err(error) => self.reply(to, Reply::OffsetDelete(Err(error))),
             Ok((records, answers)) => {
                 let (rest, reply) = (self.split_records(records).into(), Reply::OffsetDelete(Ok(answers)));
                 let failed = |error| Reply::OffsetDelete(Err(error));
@@ -73,7 +73,7 @@ impl<To> Shard<To> {
             let place = (partition.topic.clone(), partition.partition);
             let is_committed = self.offsets.get(id).is_some_and(|offsets| offsets.contains_key(&place));
             if (is_committed || self.pending.contains(id, &place)) && deleted.insert(place.clone()) {
-                records.push(Record::Offset { group: id.clone(), topic: place.0, partition: place.1, committed: None });
+                records.push(Record::offset(id, &place, None));
             }
             answers.push((partition, ErrorCode::None));
         }
@@ -95,7 +95,7 @@ impl<To> Shard<To> {
             _ => None,
         };
         if let Some(error) = refusal {
-            return self.out(now).reply(to, Reply::Delete(error));
+            return self.reply(to, Reply::Delete(error));
         }
         // The group itself goes last, so that a deletion that fails halfway can be repeated.
         let mut batches = self.split_records(self.forget_offsets(id, |_| true));
@@ -110,7 +110,7 @@ impl<To> Shard<To> {
     pub(crate) fn continue_deletion(&mut self, now: Now, mut deletion: Deletion<To>) {
         match deletion.rest.pop_front() {
             Some(records) => self.out(now).append(records, Purpose::Deletion(deletion)),
-            None => self.out(now).reply(deletion.to, deletion.reply),
+            None => self.reply(deletion.to, deletion.reply),
         }
     }
 
@@ -188,14 +188,6 @@ impl<To> Shard<To> {
     fn forget_offsets(&self, id: &GroupId, which: impl Fn(&Place) -> bool) -> Vec<Record> {
         let committed = self.offsets.get(id).into_iter().flat_map(|offsets| offsets.keys());
         let wanted: BTreeSet<_> = committed.chain(self.pending.places(id)).filter(|place| which(place)).collect();
-        wanted
-            .into_iter()
-            .map(|(topic, partition)| Record::Offset {
-                group: id.clone(),
-                topic: topic.clone(),
-                partition: *partition,
-                committed: None,
-            })
-            .collect()
+        wanted.into_iter().map(|place| Record::offset(id, place, None)).collect()
     }
 }

@@ -70,8 +70,7 @@ impl<To> Shard<To> {
                 let later = |time: Timestamp| Timestamp(time.0.saturating_add(one.delay_ms));
                 let (at, expires) = (later(one.since), stored.expires.map(later));
                 let committed = Some(Committed { at, expires, ..Committed::clone(stored) });
-                let (topic, partition) = one.place.clone();
-                records.push(Record::Offset { group: one.group.clone(), topic, partition, committed });
+                records.push(Record::offset(&one.group, &one.place, committed));
             }
             left.push(one);
         }

@@ -51,8 +51,7 @@ impl<To> Shard<To> {
         let mut records = Vec::new();
         for (place, committed, since) in self.aging(id) {
             if !self.pending.contains(id, place) && self.is_over(now, since, committed.expires) {
-                let (topic, partition) = place.clone();
-                records.push(Record::Offset { group: id.clone(), topic, partition, committed: None });
+                records.push(Record::offset(id, place, None));
             }
         }
         let kept = self.offsets.get(id).map_or(0, Offsets::len) - records.len();

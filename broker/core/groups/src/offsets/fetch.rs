@@ -13,13 +13,13 @@ impl<To> Shard<To> {
         group: &GroupId,
         partitions: Option<Vec<Partition>>,
         require_stable: bool,
-    ) -> Result<Vec<(Partition, Fetched)>, ErrorCode> {
+    ) -> Vec<(Partition, Fetched)> {
         let stable = |place, committed| match require_stable && self.pending.contains(group, &place) {
             true => Err(ErrorCode::UnstableOffsetCommit),
             false => Ok(committed),
         };
         let offsets = self.offsets.get(group);
-        Ok(match partitions {
+        match partitions {
             Some(partitions) => partitions
                 .into_iter()
                 .map(|partition| {
@@ -44,7 +44,7 @@ impl<To> Shard<To> {
                     (Partition { topic, topic_id: committed.topic_id, partition }, fetched)
                 })
                 .collect(),
-        })
+        }
     }
 
     /// Returns whether an offset was committed for a deleted topic whose name has been reused. Such an offset remains

@@ -10,4 +10,4 @@ mod pending;
 
 pub(crate) use self::delete::Deletion;
 pub(crate) use self::downtime::Postponed;
-pub(crate) use self::pending::PendingOffsets;
+pub(crate) use self::pending::{PendingOffsets, Place};

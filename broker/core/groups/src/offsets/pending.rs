@@ -11,7 +11,7 @@ use crate::record::Record;
 use crate::request::Committed;
 use crate::shard::Shard;
 
-pub(super) type Place = (TopicName, PartitionIndex);
+pub(crate) type Place = (TopicName, PartitionIndex);
 
 /// The offsets of open transactions.
 #[derive(Debug, Default)]

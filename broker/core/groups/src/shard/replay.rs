@@ -26,20 +26,22 @@ impl<To> Machine for Shard<To> {
                     }
                 }
             }
-            Record::Group { group, generation: Some(stored) } => match self.groups.get_mut(group) {
-                // The record describes the live generation, so update it in place and keep its waiting requests.
-                Some(live) if live.is_generation(stored) => live.keep(stored),
-                _ => {
-                    // Kafka may replace an empty consumer or streams group without deleting its records.
-                    self.consumers.remove(group);
-                    self.streams.remove(group);
-                    let former = self.groups.insert(group.clone(), Group::kept(group.clone(), stored));
-                    self.end(former);
-                }
-            },
-            Record::Group { group, generation: None } => {
-                let former = self.groups.remove(group);
-                self.end(former);
+            Record::Group { group, generation } => {
+                let former = match (generation, self.groups.get_mut(group)) {
+                    // The record describes the live generation, so update it in place and keep its waiting requests.
+                    (Some(stored), Some(live)) if live.is_generation(stored) => {
+                        live.keep(stored);
+                        None
+                    }
+                    (Some(stored), _) => {
+                        // Kafka may replace an empty consumer or streams group without deleting its records.
+                        self.consumers.remove(group);
+                        self.streams.remove(group);
+                        self.groups.insert(group.clone(), Group::kept(group.clone(), stored))
+                    }
+                    (None, _) => self.groups.remove(group),
+                };
+                former.into_iter().for_each(|former| former.stop_timers(&mut self.timers));
             }
             Record::Consumer { group, change } => self.replay_consumer(group, change),
             Record::Share { group, change } => self.replay_share(group, change),

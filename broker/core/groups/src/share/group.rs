@@ -13,6 +13,7 @@ use ottla_vocabulary::{Instant, MemberId, Offset, Timestamp};
 use super::change::{Change, Current, Inventory, Profile};
 use super::request::Description;
 use crate::consumer::change::{GroupEpoch, Partitions, TargetEpoch};
+use crate::consumer::put;
 use crate::timers::TimerId;
 
 /// The group epoch and the assignment epoch of a new group, as in Kafka.
@@ -51,19 +52,13 @@ pub(super) struct Notes {
 
 impl Stored {
     pub(super) fn apply(&mut self, change: Change) {
-        fn set<T>(map: &mut BTreeMap<MemberId, T>, member: MemberId, value: Option<T>) {
-            match value {
-                Some(value) => map.insert(member, value),
-                None => map.remove(&member),
-            };
-        }
         match change {
             Change::Epoch(value) => self.epoch = value,
             Change::TargetEpoch(value) => self.target_epoch = value,
             Change::Inventory(value) => self.inventory = value,
-            Change::Member(member, value) => set(&mut self.members, member, value),
-            Change::Target(member, value) => set(&mut self.targets, member, value),
-            Change::Current(member, value) => set(&mut self.currents, member, value),
+            Change::Member(member, value) => drop(put(&mut self.members, member, value)),
+            Change::Target(member, value) => drop(put(&mut self.targets, member, value)),
+            Change::Current(member, value) => drop(put(&mut self.currents, member, value)),
         }
     }
 

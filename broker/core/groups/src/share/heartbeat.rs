@@ -62,17 +62,14 @@ impl Draft<'_> {
         let (member, sent) = (&heartbeat.member, heartbeat.epoch);
         let (is_known, size_max) = (self.group.members.contains_key(member), self.settings.share.size_max);
         let Current { epoch, previous_epoch, .. } = self.group.current(member);
-        let bytes: usize = heartbeat.topics.iter().flatten().map(|name| name.len() + 1).sum();
-        let bytes_max = self.settings.record_bytes_max;
+        let bytes = heartbeat.topics.iter().flatten().map(|name| name.len() + 1).sum();
+        self.settings.check_size("SubscribedTopicNames", bytes)?;
         let fenced = |relation| {
             format!(
                 "The share group member has a {relation} member epoch ({sent}) than the one known by the group coordinator ({epoch})"
             )
         };
-        let (code, message) = if bytes_max < bytes {
-            let limit = format!("max.message.bytes of __consumer_offsets allows {bytes_max}");
-            (ErrorCode::InvalidRequest, format!("SubscribedTopicNames has {bytes} bytes, but {limit}."))
-        } else if !is_known && sent != LEAVE && size_max <= self.group.members.len() {
+        let (code, message) = if !is_known && sent != LEAVE && size_max <= self.group.members.len() {
             let message = format!("The share group has reached its maximum capacity of {size_max} members.");
             (ErrorCode::GroupMaxSizeReached, message)
         } else if !is_known && sent != JOIN {
@@ -144,12 +141,8 @@ impl Draft<'_> {
     /// Returns the remaining assignment interval. A group that reads nothing yet does not wait.
     fn wait_for_next_target(&self) -> Duration {
         let is_reading = self.group.targets.values().any(|target| !target.is_empty());
-        match u64::try_from(self.now.wall.0.saturating_sub(self.group.target_epoch().at.0)) {
-            Ok(elapsed) if is_reading => {
-                self.timing().assignment_interval.saturating_sub(Duration::from_millis(elapsed))
-            }
-            _ => Duration::ZERO,
-        }
+        let last = self.group.target_epoch();
+        if is_reading { last.time_left(self.timing().assignment_interval, self.now.wall) } else { Duration::ZERO }
     }
 
     /// Gives a member its target, without the topics that it has unsubscribed from since.

@@ -3,21 +3,22 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ottla_vocabulary::{GroupId, MemberId, PartitionIndex, Timestamp, TopicId, Uuid};
+use ottla_vocabulary::{GroupId, MemberId, Timestamp, TopicId};
 use ottla_wire::share_group_current_member_assignment_value::TopicPartitions;
 use ottla_wire::share_group_state_partition_metadata_value::{TopicInfo, TopicPartitionsInfo};
 use ottla_wire::share_group_target_assignment_member_value::TopicPartition;
 use ottla_wire::{
-    Array, GroupRecordKey, GroupRecordValue, ShareGroupCurrentMemberAssignmentKey,
-    ShareGroupCurrentMemberAssignmentValue, ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue,
-    ShareGroupMetadataKey, ShareGroupMetadataValue, ShareGroupStatePartitionMetadataKey,
-    ShareGroupStatePartitionMetadataValue, ShareGroupTargetAssignmentMemberKey, ShareGroupTargetAssignmentMemberValue,
-    ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue, Union, WireError,
+    GroupRecordKey, GroupRecordValue, ShareGroupCurrentMemberAssignmentKey, ShareGroupCurrentMemberAssignmentValue,
+    ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue, ShareGroupMetadataKey, ShareGroupMetadataValue,
+    ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue, ShareGroupTargetAssignmentMemberKey,
+    ShareGroupTargetAssignmentMemberValue, ShareGroupTargetAssignmentMetadataKey,
+    ShareGroupTargetAssignmentMetadataValue, WireError,
 };
 
 use super::change::{Change, Current, Inventory, Profile};
-use crate::consumer::change::{GroupEpoch, Partitions, TargetEpoch, by_topic};
-use crate::record::{Record, RecordError};
+use crate::consumer::change::{GroupEpoch, TargetEpoch};
+use crate::consumer::{decode, gather, list};
+use crate::record::Record;
 
 /// The only version of these values.
 const VERSION: i16 = 0;
@@ -77,53 +78,46 @@ pub(crate) fn write(group: &GroupId, change: &Change) -> Result<(Vec<u8>, Option
 }
 
 /// Parses a record, or returns `None` if it is not one of a share group.
-pub(crate) fn read(key: &GroupRecordKey<'_>, value: Option<&[u8]>) -> Result<Option<Record>, RecordError> {
-    use {GroupRecordKey as Key, GroupRecordValue as Value};
-
-    let (group, tombstone) = match key {
-        Key::ShareGroupMetadata(key) => (&key.group_id, Change::Epoch(None)),
-        Key::ShareGroupMemberMetadata(key) => (&key.group_id, Change::Member(MemberId::new(&key.member_id), None)),
-        Key::ShareGroupTargetAssignmentMetadata(key) => (&key.group_id, Change::TargetEpoch(None)),
-        Key::ShareGroupTargetAssignmentMember(key) => {
-            (&key.group_id, Change::Target(MemberId::new(&key.member_id), None))
+pub(crate) fn read(key: &GroupRecordKey<'_>, value: Option<&[u8]>) -> Result<Option<Record>, WireError> {
+    let (group, change) = match key {
+        GroupRecordKey::ShareGroupMetadata(key) => {
+            let read = |one: ShareGroupMetadataValue| GroupEpoch { epoch: one.epoch, topics_hash: one.metadata_hash };
+            (&key.group_id, Change::Epoch(decode(value)?.map(read)))
         }
-        Key::ShareGroupCurrentMemberAssignment(key) => {
-            (&key.group_id, Change::Current(MemberId::new(&key.member_id), None))
-        }
-        Key::ShareGroupStatePartitionMetadata(key) => (&key.group_id, Change::Inventory(None)),
-        _ => return Ok(None),
-    };
-    let change = match (value.map(|bytes| Value::from_bytes(key.kind(), bytes)).transpose()?, tombstone) {
-        (None, tombstone) => tombstone,
-        (Some(Value::ShareGroupMetadata(value)), _) => {
-            Change::Epoch(Some(GroupEpoch { epoch: value.epoch, topics_hash: value.metadata_hash }))
-        }
-        (Some(Value::ShareGroupMemberMetadata(value)), Change::Member(member, _)) => {
-            let profile = Profile {
-                rack: value.rack_id.map(Cow::into_owned),
-                client_id: value.client_id.into_owned(),
-                client_host: value.client_host.into_owned(),
-                topics: value.subscribed_topic_names.iter().map(Cow::into_owned).collect(),
+        GroupRecordKey::ShareGroupMemberMetadata(key) => {
+            let read = |one: ShareGroupMemberMetadataValue<'_>| Profile {
+                rack: one.rack_id.map(Cow::into_owned),
+                client_id: one.client_id.into_owned(),
+                client_host: one.client_host.into_owned(),
+                topics: one.subscribed_topic_names.iter().map(Cow::into_owned).collect(),
             };
-            Change::Member(member, Some(Arc::new(profile)))
+            (&key.group_id, Change::Member(MemberId::new(&key.member_id), decode(value)?.map(read).map(Arc::new)))
         }
-        (Some(Value::ShareGroupTargetAssignmentMetadata(value)), _) => {
-            let at = Timestamp(value.assignment_timestamp);
-            Change::TargetEpoch(Some(TargetEpoch { epoch: value.assignment_epoch, at }))
+        GroupRecordKey::ShareGroupTargetAssignmentMetadata(key) => {
+            let read = |one: ShareGroupTargetAssignmentMetadataValue| TargetEpoch {
+                epoch: one.assignment_epoch,
+                at: Timestamp(one.assignment_timestamp),
+            };
+            (&key.group_id, Change::TargetEpoch(decode(value)?.map(read)))
         }
-        (Some(Value::ShareGroupTargetAssignmentMember(value)), Change::Target(member, _)) => {
-            let target = gather(value.topic_partitions.iter().map(|one| (one.topic_id, one.partitions)));
-            Change::Target(member, Some(Arc::new(target)))
+        GroupRecordKey::ShareGroupTargetAssignmentMember(key) => {
+            let read = |one: ShareGroupTargetAssignmentMemberValue<'_>| {
+                Arc::new(gather(one.topic_partitions.iter().map(|topic| (topic.topic_id, topic.partitions))))
+            };
+            (&key.group_id, Change::Target(MemberId::new(&key.member_id), decode(value)?.map(read)))
         }
-        (Some(Value::ShareGroupCurrentMemberAssignment(value)), Change::Current(member, _)) => {
-            let assigned = Arc::new(gather(value.assigned_partitions.iter().map(|one| (one.topic_id, one.partitions))));
-            let current = Current { epoch: value.member_epoch, previous_epoch: value.previous_member_epoch, assigned };
-            Change::Current(member, Some(current))
+        GroupRecordKey::ShareGroupCurrentMemberAssignment(key) => {
+            let read = |one: ShareGroupCurrentMemberAssignmentValue<'_>| Current {
+                epoch: one.member_epoch,
+                previous_epoch: one.previous_member_epoch,
+                assigned: Arc::new(gather(one.assigned_partitions.iter().map(|one| (one.topic_id, one.partitions)))),
+            };
+            (&key.group_id, Change::Current(MemberId::new(&key.member_id), decode(value)?.map(read)))
         }
-        (Some(Value::ShareGroupStatePartitionMetadata(value)), _) => {
-            Change::Inventory(Some(Arc::new(read_inventory(&value))))
+        GroupRecordKey::ShareGroupStatePartitionMetadata(key) => {
+            (&key.group_id, Change::Inventory(decode(value)?.as_ref().map(read_inventory).map(Arc::new)))
         }
-        (Some(other), _) => return Err(RecordError::Mismatch { key: key.kind(), value: other.kind() }),
+        _ => return Ok(None),
     };
     Ok(Some(Record::Share { group: GroupId::new(group), change }))
 }
@@ -150,16 +144,4 @@ fn read_inventory(value: &ShareGroupStatePartitionMetadataValue<'_>) -> Inventor
         deleting: value.deleting_topics.iter().map(|one| TopicId(one.topic_id)).collect(),
         names: names.map(|(id, name)| (TopicId(id), name.into_owned())).collect(),
     }
-}
-
-fn list<'a, T>(partitions: &Partitions, entry: impl Fn(Uuid, Array<'a, i32>) -> T) -> Array<'a, T> {
-    by_topic(partitions.iter().copied()).into_iter().map(|(topic, indexes)| entry(topic.0, indexes.into())).collect()
-}
-
-fn gather<'a>(topics: impl Iterator<Item = (Uuid, Array<'a, i32>)>) -> Partitions {
-    let mut partitions = Partitions::new();
-    for (topic, indexes) in topics {
-        partitions.extend(indexes.iter().map(|index| (TopicId(topic), PartitionIndex(index))));
-    }
-    partitions
 }

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 
 use ottla_vocabulary::{Duration, GroupId, MemberId, Now, TopicId, TopicName};
-use ottla_waiting::clipped;
 use ottla_wire::ErrorCode;
 
 use super::change::Change;
@@ -11,14 +10,12 @@ use super::draft::Draft;
 use super::group::{Notes, Stored};
 use super::request::{Answer, Heartbeat, Request};
 use crate::consumer::request::{JOIN, Refusal};
+use crate::deadlines::REMOVE_AGAIN;
 use crate::events::{Cause, Events};
 use crate::record::Record;
 use crate::request::Reply;
 use crate::shard::{Action, Continuation, Purpose, Shard};
 use crate::timers::Timer;
-
-/// The delay before retrying the removal of a member whose records could not be appended.
-const REMOVE_AGAIN: Duration = Duration::from_secs(1);
 
 /// A step of a share group that waits for its records to be appended.
 #[derive(Debug)]
@@ -32,7 +29,7 @@ pub(crate) struct Pending<To> {
 impl<To> Shard<To> {
     pub(crate) fn on_share_request(&mut self, now: Now, id: &GroupId, request: Request, to: To) {
         if let Err(message) = self.find_share_group(id, &request) {
-            return self.out(now).reply(to, Reply::Share(Err(Refusal::new(ErrorCode::GroupIdNotFound, message))));
+            return self.reply(to, Reply::Share(Err(Refusal::new(ErrorCode::GroupIdNotFound, message))));
         }
         let mut refused = None;
         self.step_share_group(now, id, |draft| {
@@ -72,7 +69,7 @@ impl<To> Shard<To> {
             let timeout = self.settings.share_timing_of(self.cluster.image(), &id).session_timeout;
             self.end_share_session_after(now, &id, &accepted.member, timeout);
         }
-        self.out(now).reply(to, Reply::Share(appended.map_err(Refusal::from).and(answer)));
+        self.reply(to, Reply::Share(appended.map_err(Refusal::from).and(answer)));
     }
 
     /// Starts the sessions of all members, after loading.
@@ -86,10 +83,7 @@ impl<To> Shard<To> {
     }
 
     pub(crate) fn expire_share_member(&mut self, now: Now, id: &GroupId, member: &MemberId) {
-        self.events.limit.changes.write(now.instant, |omitted_before| {
-            let [group, member] = [id.as_str(), member.as_str()].map(clipped);
-            tracing::info!(group, member, omitted_before, "removing a member after its session timeout");
-        });
+        self.events.on_timeout(now, id, member, Cause::SessionTimeout);
         // The replay of the removal cancels this timer.
         self.end_share_session_after(now, id, member, REMOVE_AGAIN);
         self.step_share_group(now, id, |draft| {
@@ -121,7 +115,7 @@ impl<To> Shard<To> {
         let group = self.shares.entry(id.clone()).or_default();
         group.stored.apply(change.clone());
         if let Change::Member(member, None) = change {
-            group.sessions.remove(member).into_iter().for_each(|timer| self.timers.cancel(timer));
+            self.timers.cancel(group.sessions.remove(member));
         }
         if group.stored == Stored::default() {
             self.shares.remove(id);
@@ -178,7 +172,7 @@ impl<To> Shard<To> {
     fn end_share_session_after(&mut self, now: Now, id: &GroupId, member: &MemberId, timeout: Duration) {
         if let Some(group) = self.shares.get_mut(id).filter(|group| group.stored.members.contains_key(member)) {
             let timer = self.timers.at(now.instant + timeout, Timer::Share(id.clone(), member.clone()));
-            group.sessions.insert(member.clone(), timer).into_iter().for_each(|former| self.timers.cancel(former));
+            self.timers.cancel(group.sessions.insert(member.clone(), timer));
         }
     }
 }

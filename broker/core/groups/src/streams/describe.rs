@@ -46,8 +46,8 @@ pub struct DescribedMember {
 
 impl<To> Shard<To> {
     pub(crate) fn describe_streams_group(&self, id: &GroupId) -> Result<Description, Refusal> {
-        let group = self.streams.get(id).ok_or_else(|| self.no_streams_group(id))?;
-        let members = group.members().map(|(member, profile)| {
+        let group = self.streams.get(id).ok_or_else(|| self.not_found("streams", id))?;
+        let members = group.members.iter().map(|(member, profile)| {
             let report = group.notes.sessions.get(member).map(|session| session.report.clone()).unwrap_or_default();
             DescribedMember {
                 member: member.clone(),

@@ -12,8 +12,9 @@ use ottla_vocabulary::{GroupId, Instant, MemberId, Now, Offset};
 use super::change::Change;
 use super::group::StreamsGroup;
 use super::layout::Layout;
-use super::session::{Report, Step};
+use super::session::Report;
 use crate::consumer::Cluster;
+use crate::deadlines::Step;
 use crate::events::{Cause, Event, Events};
 use crate::record::Record;
 use crate::settings::Settings;
@@ -62,7 +63,7 @@ impl Draft<'_> {
 
     /// Notes an event about the member, while it is in the group.
     pub(super) fn add_event(&mut self, cause: Cause) {
-        if let Some(one) = self.group.member(self.member) {
+        if let Some(one) = self.group.members.get(self.member) {
             self.finish.events.add(Event::of_member(cause, self.member, &one.client_id, &one.client_host));
         }
     }
@@ -125,7 +126,7 @@ impl<To> Shard<To> {
             session.report = finish.report;
         }
         let runs = |member| group.current(member).epoch != super::request::LEAVE_TEMPORARILY;
-        group.notes.shutdown_by = finish.shutdown_by.filter(|_| group.members().any(|(member, _)| runs(member)));
+        group.notes.shutdown_by = finish.shutdown_by.filter(|_| group.members.ids().any(runs));
         group.notes.delayed_until = finish.delayed_until;
         group.notes.layout = finish.layout;
         group.notes.changed_at = finish.changed_at;
@@ -143,7 +144,9 @@ impl<To> Shard<To> {
         let group = self.streams.entry(id.clone()).or_default();
         group.apply(change.clone());
         match change {
-            Change::Member(member, None) => group.notes.end_session(member, &mut self.timers),
+            Change::Member(member, None) => {
+                self.timers.cancel(group.notes.sessions.remove(member).and_then(|one| one.deadlines.timer));
+            }
             Change::Topology(_) => group.notes.layout = None,
             _ => {}
         }

@@ -8,12 +8,14 @@ use std::sync::Arc;
 use ottla_vocabulary::{Instant, MemberId, Offset, Timestamp};
 use twox_hash::XxHash3_64;
 
+use super::State;
 use super::change::{Change, Current, GroupEpoch, MemberState, Profile, TargetEpoch, TaskId, Tasks};
 use super::layout::Layout;
 use super::request::JOIN;
 use super::session::Session;
 use super::topology::Topology;
 use crate::consumer::put;
+use crate::roster::Roster;
 
 /// The epoch of a group before its first record. Member epoch 0 means "joining", so no assignment can have it.
 static FIRST: GroupEpoch =
@@ -31,49 +33,16 @@ static JOINING: Current = Current {
     active_since: BTreeMap::new(),
 };
 
-/// The state of a streams group, as tools show it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
-    /// It has no members.
-    Empty,
-    /// Topics are missing or have the wrong number of partitions.
-    NotReady,
-    /// The target assignment is out of date.
-    Assigning,
-    /// Some members have not reached their target.
-    Reconciling,
-    /// All members have reached their target.
-    Stable,
-}
-
-impl State {
-    /// All states, in the order of their declaration.
-    pub const ALL: [State; 5] = [State::Empty, State::NotReady, State::Assigning, State::Reconciling, State::Stable];
-
-    /// Returns Kafka's name of the state.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            State::Empty => "Empty",
-            State::NotReady => "NotReady",
-            State::Assigning => "Assigning",
-            State::Reconciling => "Reconciling",
-            State::Stable => "Stable",
-        }
-    }
-}
-
 /// A streams group. Each key is stored independently, so a compacted log can be replayed in spite of its gaps.
 #[derive(Debug, Default)]
 pub(crate) struct StreamsGroup {
     epoch: Option<GroupEpoch>,
     topology: Option<Arc<Topology>>,
     target_epoch: Option<TargetEpoch>,
-    members: BTreeMap<MemberId, Box<Profile>>,
+    pub(crate) members: Roster<Profile>,
     targets: BTreeMap<MemberId, Tasks>,
     currents: BTreeMap<MemberId, Current>,
 
-    /// Static members by instance id.
-    instances: BTreeMap<String, MemberId>,
     /// The members that have or are revoking each task, in any role.
     holders: BTreeMap<TaskId, BTreeSet<MemberId>>,
     /// The exclusive or of the members' endpoint hashes.
@@ -108,7 +77,7 @@ impl StreamsGroup {
             Change::Target(id, new) => Change::Target(id.clone(), put(&mut self.targets, id, new)),
             Change::Member(id, new) => {
                 self.index(&id, false);
-                let old = put(&mut self.members, id.clone(), new);
+                let old = put(&mut self.members.profiles, id.clone(), new);
                 self.index(&id, true);
                 Change::Member(id, old)
             }
@@ -124,9 +93,11 @@ impl StreamsGroup {
     /// Adds a member to the indexes, or removes it from them.
     fn index(&mut self, id: &MemberId, is_added: bool) {
         self.endpoints_hash ^= self.endpoint_hash(id);
-        match self.members.get(id).and_then(|profile| profile.instance.as_ref()) {
-            Some(instance) if is_added => drop(self.instances.insert(instance.clone(), id.clone())),
-            Some(instance) if self.instances.get(instance) == Some(id) => drop(self.instances.remove(instance)),
+        match self.members.profiles.get(id).and_then(|profile| profile.instance.as_ref()) {
+            Some(instance) if is_added => drop(self.members.instances.insert(instance.clone(), id.clone())),
+            Some(instance) if self.members.instances.get(instance) == Some(id) => {
+                self.members.instances.remove(instance);
+            }
             _ => {}
         }
         for task in self.currents.get(id).into_iter().flat_map(|one| one.assigned.keys().chain(one.revoking.keys())) {
@@ -140,7 +111,7 @@ impl StreamsGroup {
 
     /// Hashes a member's endpoint and tasks. Returns 0 if it has no endpoint.
     fn endpoint_hash(&self, id: &MemberId) -> u64 {
-        let Some(endpoint) = self.member(id).and_then(|profile| profile.endpoint.as_ref()) else { return 0 };
+        let Some(endpoint) = self.members.get(id).and_then(|profile| profile.endpoint.as_ref()) else { return 0 };
         let mut bytes = format!("{id} {}:{}", endpoint.host, endpoint.port).into_bytes();
         for ((subtopology, index), role) in &self.current(id).assigned {
             bytes.extend([*role as u8].into_iter().chain(subtopology.bytes()).chain(index.to_be_bytes()));
@@ -167,7 +138,7 @@ impl StreamsGroup {
     pub(crate) fn tombstones(&self) -> impl Iterator<Item = Change> {
         let currents = self.currents.keys().map(|id| Change::Current(id.clone(), None));
         let targets = self.targets.keys().map(|id| Change::Target(id.clone(), None));
-        let members = self.members.keys().map(|id| Change::Member(id.clone(), None));
+        let members = self.members.ids().map(|id| Change::Member(id.clone(), None));
         let assignment = currents.chain(targets).chain([Change::TargetEpoch(None)]);
         assignment.chain(members).chain([Change::Epoch(None), Change::Topology(None)])
     }
@@ -179,14 +150,14 @@ impl StreamsGroup {
             self.topology.clone().map(|topology| Change::Topology(Some(topology))),
             self.target_epoch.map(|epoch| Change::TargetEpoch(Some(epoch))),
         ];
-        let members = self.members.iter().map(|(id, one)| Change::Member(id.clone(), Some(one.clone())));
+        let members = self.members.profiles.iter().map(|(id, one)| Change::Member(id.clone(), Some(one.clone())));
         let targets = self.targets.iter().map(|(id, one)| Change::Target(id.clone(), Some(one.clone())));
         let currents = self.currents.iter().map(|(id, one)| Change::Current(id.clone(), Some(one.clone())));
         heads.into_iter().flatten().chain(members).chain(targets).chain(currents)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.members.is_empty()
+        self.members.profiles.is_empty()
     }
 
     pub(crate) fn state(&self) -> State {
@@ -196,7 +167,7 @@ impl StreamsGroup {
             State::NotReady
         } else if self.needs_target() {
             State::Assigning
-        } else if self.members.keys().all(|id| self.is_reconciled(id)) {
+        } else if self.members.ids().all(|id| self.is_reconciled(id)) {
             State::Stable
         } else {
             State::Reconciling
@@ -222,18 +193,6 @@ impl StreamsGroup {
     /// Returns the topics of which a task reads one partition each.
     pub(super) fn inputs_of(&self, task: &TaskId) -> impl Iterator<Item = &str> {
         self.topology.iter().flat_map(|topology| topology.inputs_of(&task.0))
-    }
-
-    pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = (&MemberId, &Profile)> {
-        self.members.iter().map(|(id, profile)| (id, &**profile))
-    }
-
-    pub(super) fn member(&self, id: &MemberId) -> Option<&Profile> {
-        self.members.get(id).map(|profile| &**profile)
-    }
-
-    pub(super) fn static_member(&self, instance: &str) -> Option<&MemberId> {
-        self.instances.get(instance)
     }
 
     pub(super) fn target(&self, id: &MemberId) -> &Tasks {

@@ -18,8 +18,7 @@ impl<To> Shard<To> {
     pub(crate) fn streams_heartbeat(&mut self, now: Now, heartbeat: Heartbeat, to: To) {
         let (id, member) = (heartbeat.group.clone(), heartbeat.member.clone());
         if !(self.streams.contains_key(&id) || (heartbeat.epoch == JOIN && self.is_vacant(&id))) {
-            let reply = Reply::StreamsHeartbeat(Err(self.no_streams_group(&id)));
-            return self.out(now).reply(to, reply);
+            return self.reply(to, Reply::StreamsHeartbeat(Err(self.not_found("streams", &id))));
         }
         let (answer, mut records, finish) = self.draft_streams(now, &id, &member, |draft| {
             if heartbeat.requests_shutdown {
@@ -29,7 +28,7 @@ impl<To> Shard<To> {
         });
         if let Err(refusal) = &answer {
             self.events.on_refused(now, &id, &member, refusal);
-            return self.out(now).reply(to, Reply::StreamsHeartbeat(answer));
+            return self.reply(to, Reply::StreamsHeartbeat(answer));
         }
         if !self.streams.contains_key(&id) {
             // Apache Kafka 4.2.0 replays a mere offset of this id as a classic group, which no other type can replace.
@@ -38,7 +37,7 @@ impl<To> Shard<To> {
         let reply = Reply::StreamsHeartbeat(answer);
         if records.is_empty() {
             self.finish_streams(now, finish);
-            return self.out(now).reply(to, reply);
+            return self.reply(to, reply);
         }
         let then = Purpose::Answer { to, reply, failed: |_, code| Reply::StreamsHeartbeat(Err(code.into())) };
         self.out(now).append(records, Purpose::Streams { finish: Box::new(finish), then: Box::new(then) });
@@ -47,11 +46,6 @@ impl<To> Shard<To> {
     /// Returns whether a new streams group can take this id. It replaces an empty classic group, and keeps its offsets.
     fn is_vacant(&self, id: &GroupId) -> bool {
         self.groups.get(id).map_or(!self.has_typed_group(id), |classic| classic.members.is_empty())
-    }
-
-    pub(super) fn no_streams_group(&self, id: &GroupId) -> Refusal {
-        let reason = if self.has_group(id) { "is not a streams group" } else { "not found" };
-        Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {id} {reason}."))
     }
 }
 
@@ -86,23 +80,13 @@ impl Draft<'_> {
             }
             (Some(known), _) => Ok(known),
             (None, Some(offered)) => {
-                self.check_size("Topology", offered.bytes())?;
+                self.broker.check_size("Topology", offered.bytes())?;
                 self.write(Change::Topology(Some(Arc::clone(&offered))));
                 self.finish.layout = None;
                 Ok(offered)
             }
             (None, None) => Err(Refusal::new(ErrorCode::FencedMemberEpoch, "The group has no topology; rejoin.")),
         }
-    }
-
-    /// Limits a record to `max.message.bytes`, which does not apply to the batches of streams groups.
-    pub(super) fn check_size(&self, field: &str, bytes: usize) -> Result<(), Refusal> {
-        let max = self.broker.record_bytes_max;
-        if bytes <= max {
-            return Ok(());
-        }
-        let message = format!("{field} has {bytes} bytes, but max.message.bytes of __consumer_offsets allows {max}.");
-        Err(Refusal::new(ErrorCode::InvalidRequest, message))
     }
 
     fn update_layout(&mut self, topology: &Topology) -> Result<Arc<Layout>, Refusal> {

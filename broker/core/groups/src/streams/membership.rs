@@ -7,8 +7,9 @@ use super::change::{Change, Current, GroupEpoch, Profile, Role, TargetEpoch, Tas
 use super::draft::Draft;
 use super::reconcile::active_since;
 use super::request::{Accepted, Heartbeat, JOIN, LEAVE_TEMPORARILY, Refusal};
-use super::session::Step;
+use crate::deadlines::Step;
 use crate::events::Cause;
+use crate::roster::check_epoch;
 
 /// About the memory of a client tag besides its strings.
 const TAG_OVERHEAD_BYTES: usize = 64;
@@ -18,23 +19,29 @@ impl Draft<'_> {
     pub(super) fn admit(&mut self, heartbeat: &Heartbeat) -> Result<(), Refusal> {
         let (group, id, instance) = (self.group(), self.member, heartbeat.instance.as_deref());
         if heartbeat.epoch != JOIN {
-            self.check_member(instance)?;
-            return check_epoch(group.current(id), heartbeat);
+            group.members.check(self.id, id, instance)?;
+            let Current { epoch, previous_epoch, assigned, .. } = group.current(id);
+            // A lost response may have promoted a copy.
+            let is_assigned =
+                |(task, role): (_, &Role)| assigned.get(task).is_some_and(|own| *role != Role::Active || own == role);
+            let owns_subset = || heartbeat.owned.as_ref().is_some_and(|owned| owned.iter().all(is_assigned));
+            return check_epoch("streams", heartbeat.epoch, (*epoch, *previous_epoch), owns_subset);
         }
-        let Some((instance, owner)) = instance.and_then(|one| Some((one, group.static_member(one)?.clone()))) else {
-            return self.check_room();
+        let Some((instance, owner)) = instance.and_then(|one| Some((one, group.members.instances.get(one)?.clone())))
+        else {
+            return group.members.check_room("streams", self.broker.streams.size_max, id, None);
         };
         // The owner itself rejoins after it was fenced or missed the first response.
         if owner == *id {
             return Ok(());
         }
-        if group.current(&owner).epoch != LEAVE_TEMPORARILY || group.member(id).is_some() {
+        if group.current(&owner).epoch != LEAVE_TEMPORARILY || group.members.get(id).is_some() {
             let message = format!(
                 "Static member {id} with instance id {instance} cannot join the group because the instance id is owned by {owner} member."
             );
             return Err(Refusal::new(ErrorCode::UnreleasedInstanceId, message));
         }
-        let (profile, target) = (group.member(&owner).cloned().map(Box::new), group.target(&owner).clone());
+        let (profile, target) = (group.members.get(&owner).cloned().map(Box::new), group.target(&owner).clone());
         let current = Current { epoch: JOIN, previous_epoch: JOIN, ..group.current(&owner).clone() };
         self.delete_member(&owner);
         self.write(Change::Member(id.clone(), profile));
@@ -44,36 +51,12 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn check_room(&self) -> Result<(), Refusal> {
-        let size_max = self.broker.streams.size_max;
-        if self.group().member(self.member).is_some() || self.group().members().len() < size_max {
-            return Ok(());
-        }
-        let message = format!("The streams group has reached its maximum capacity of {size_max} members.");
-        Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message))
-    }
-
-    /// Checks that the sender is a member, and that it is the owner of the instance id, if it names one.
-    fn check_member(&self, instance: Option<&str>) -> Result<(), Refusal> {
-        let (group, id) = (self.group(), self.member);
-        let unknown = |message| Err(Refusal::new(ErrorCode::UnknownMemberId, message));
-        match instance.map(|instance| (instance, group.static_member(instance))) {
-            None if group.member(id).is_some() => Ok(()),
-            None => unknown(format!("Member {id} is not a member of group {}.", self.id)),
-            Some((_, Some(owner))) if owner == id => Ok(()),
-            Some((instance, None)) => unknown(format!("Instance id {instance} is unknown.")),
-            Some((instance, Some(owner))) => Err(Refusal::new(
-                ErrorCode::FencedInstanceId,
-                format!("Static member {id} with instance id {instance} was fenced by member {owner}."),
-            )),
-        }
-    }
-
     /// Writes the member's profile if it has changed. Returns whether that needs a new group epoch.
     pub(super) fn update_profile(&mut self, heartbeat: &Heartbeat) -> Result<bool, Refusal> {
-        let tags = heartbeat.tags.iter().flatten();
-        self.check_size("ClientTags", tags.map(|(key, value)| TAG_OVERHEAD_BYTES + key.len() + value.len()).sum())?;
-        let known = self.group().member(self.member);
+        let bytes =
+            heartbeat.tags.iter().flatten().map(|(key, value)| TAG_OVERHEAD_BYTES + key.len() + value.len()).sum();
+        self.broker.check_size("ClientTags", bytes)?;
+        let known = self.group().members.get(self.member);
         let old = known.cloned().unwrap_or_default();
         let new = Profile {
             instance: heartbeat.instance.clone().or(old.instance),
@@ -104,7 +87,7 @@ impl Draft<'_> {
 
     /// Removes the member, or keeps the tasks of a static member for its successor until its session ends.
     pub(super) fn leave(&mut self, heartbeat: &Heartbeat) -> Result<Accepted, Refusal> {
-        self.check_member(heartbeat.instance.as_deref())?;
+        self.group().members.check(self.id, self.member, heartbeat.instance.as_deref())?;
         if heartbeat.epoch == LEAVE_TEMPORARILY {
             let current = self.group().current(self.member).clone();
             let active_since = active_since(current.assigned.iter(), |_| JOIN);
@@ -137,21 +120,4 @@ impl Draft<'_> {
         self.write(Change::Target(id.clone(), None));
         self.write(Change::Member(id.clone(), None));
     }
-}
-
-fn check_epoch(current: &Current, heartbeat: &Heartbeat) -> Result<(), Refusal> {
-    let (sent, known) = (heartbeat.epoch, current.epoch);
-    // The response with the new epoch may have been lost, and with it the promotion of a copy.
-    let is_assigned =
-        |(task, role): (_, &Role)| current.assigned.get(task).is_some_and(|own| *role != Role::Active || own == role);
-    let owns_subset = || heartbeat.owned.as_ref().is_some_and(|owned| owned.iter().all(is_assigned));
-    if sent == known || (sent < known && sent == current.previous_epoch && owns_subset()) {
-        return Ok(());
-    }
-    let relation = if known < sent { "greater" } else { "smaller" };
-    let message = format!(
-        "The streams group member has a {relation} member epoch ({sent}) than the one known by the group coordinator ({known}). \
-         The member must abandon all its partitions and rejoin."
-    );
-    Err(Refusal::new(ErrorCode::FencedMemberEpoch, message))
 }

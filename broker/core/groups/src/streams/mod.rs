@@ -29,8 +29,8 @@ pub mod describe;
 mod offsets;
 mod session;
 
+pub use crate::consumer::State;
 pub(crate) use draft::Finish;
-pub use group::State;
 pub(crate) use group::StreamsGroup;
 pub(crate) use record::{read, write};
 

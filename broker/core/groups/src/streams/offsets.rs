@@ -25,7 +25,7 @@ impl StreamsGroup {
         if (who.generation < 0 && self.is_empty()) || (request.is_transactional && is_anonymous) {
             return Ok(());
         }
-        self.member(&who.member).ok_or(ErrorCode::UnknownMemberId)?;
+        self.members.get(&who.member).ok_or(ErrorCode::UnknownMemberId)?;
         if !request.knows_group_not_found && !request.is_transactional {
             return Err(ErrorCode::UnsupportedVersion);
         }
@@ -44,7 +44,7 @@ impl StreamsGroup {
         if member.is_none() && epoch < 0 {
             return Ok(());
         }
-        let member = member.filter(|member| self.member(member).is_some()).ok_or(ErrorCode::UnknownMemberId)?;
+        let member = member.filter(|member| self.members.get(member).is_some()).ok_or(ErrorCode::UnknownMemberId)?;
         if self.current(member).epoch == epoch { Ok(()) } else { Err(ErrorCode::StaleMemberEpoch) }
     }
 
@@ -56,7 +56,7 @@ impl StreamsGroup {
 
     /// Returns the input partitions of all active tasks.
     pub(crate) fn assigned_partitions(&self, cluster: &Cluster) -> Partitions {
-        let tasks = self.members().flat_map(|(id, _)| self.current(id).active_since.keys());
+        let tasks = self.members.iter().flat_map(|(id, _)| self.current(id).active_since.keys());
         tasks.flat_map(|task| self.topics_read_by(task, cluster).map(|one| (one.id, PartitionIndex(task.1)))).collect()
     }
 

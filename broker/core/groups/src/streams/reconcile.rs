@@ -11,7 +11,7 @@ use ottla_wire::ErrorCode;
 use super::change::{Change, Current, MemberState, Role, TaskId, Tasks};
 use super::draft::Draft;
 use super::request::Refusal;
-use super::session::Step;
+use crate::deadlines::Step;
 
 impl Draft<'_> {
     /// Advances the member by one step. Returns whether its tasks have changed.
@@ -100,7 +100,7 @@ impl Draft<'_> {
 
     fn is_free(&self, task: &TaskId, role: Role) -> bool {
         let group = self.group();
-        let process = |id| group.member(id).map(|profile| &profile.process);
+        let process = |id| group.members.get(id).map(|profile| &profile.process);
         let runs = |id| role == Role::Active && group.current(id).active_since.contains_key(task);
         !group
             .holders(task)

@@ -46,12 +46,14 @@ impl Draft<'_> {
         if lacks_source || !has_changed {
             return configured;
         }
-        INTERVAL_SHORT.max(shortest_interval(self.group().members().len())).min(configured)
+        INTERVAL_SHORT.max(shortest_interval(self.group().members.profiles.len())).min(configured)
     }
 
     fn statuses(&self, heartbeat: &Heartbeat, layout: &Layout) -> Vec<(Status, String)> {
         let (group, mut statuses) = (self.group(), Vec::new());
-        let (Some(profile), Some(topology)) = (group.member(self.member), group.topology()) else { return statuses };
+        let (Some(profile), Some(topology)) = (group.members.get(self.member), group.topology()) else {
+            return statuses;
+        };
         let (own, latest) = (profile.topology_epoch, topology.epoch);
         if own < latest {
             let detail = format!("The member's topology epoch {own} is behind the group's topology epoch {latest}.");
@@ -83,7 +85,7 @@ impl Draft<'_> {
 
     fn endpoints(&self) -> Vec<Served> {
         let group = self.group();
-        let served = group.members().filter_map(|(id, profile)| {
+        let served = group.members.iter().filter_map(|(id, profile)| {
             let endpoint = profile.endpoint.clone()?;
             let mut served = Served { endpoint, active: BTreeMap::new(), standby: BTreeMap::new() };
             for (task, role) in &group.current(id).assigned {

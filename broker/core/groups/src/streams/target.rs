@@ -64,16 +64,15 @@ impl Draft<'_> {
 
     /// Returns whether the initial delay and the assignment interval are over. The interval ends if the clock is set back.
     fn is_target_due(&self) -> bool {
-        let last = self.group().target_epoch().at;
-        let elapsed = u64::try_from(self.now.wall.0.saturating_sub(last.0)).map(Duration::from_millis);
-        let is_recent = last.0 != 0 && elapsed.is_ok_and(|elapsed| elapsed < self.settings.assignment_interval);
+        let last = self.group().target_epoch();
+        let is_recent = last.at.0 != 0 && !last.time_left(self.settings.assignment_interval, self.now.wall).is_zero();
         !is_recent && self.initial_delay_left().is_zero()
     }
 
     fn assign(&self, topology: &Topology, layout: &Layout) -> Vec<(MemberId, Tasks)> {
         let group = self.group();
-        let ids: Vec<&MemberId> = group.members().map(|(id, _)| id).collect();
-        let members = group.members().map(|(id, profile)| Member {
+        let ids: Vec<&MemberId> = group.members.ids().collect();
+        let members = group.members.iter().map(|(id, profile)| Member {
             process: &profile.process,
             location: self.settings.rack_tags.iter().map(|tag| profile.tags.get(tag).map(String::as_str)).collect(),
             previous: group.target(id),

@@ -18,7 +18,7 @@ impl Apis {
     /// Waits briefly until this node's metadata has a token.
     pub async fn await_token(&self, id: &String) {
         let runtime = self.node.runtime();
-        let arrived = self.node.image_satisfies(|image| image.tokens.get(id).is_some());
+        let arrived = self.node.view().image_satisfies(|image| image.tokens.get(id).is_some());
         before(runtime.sleep_until(runtime.now().instant + ARRIVAL_MAX), arrived).await;
     }
 }

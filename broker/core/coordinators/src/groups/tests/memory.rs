@@ -52,7 +52,7 @@ impl World {
     }
 
     fn reload(&self) {
-        self.coordinators.resign(PartitionIndex(0));
+        self.coordinators.host.resign(PartitionIndex(0));
         self.runtime.run();
         self.lead();
     }

@@ -8,7 +8,7 @@ use crate::heap::{Heap, entries, replaced, sum, tree};
 
 impl ConsumerGroup {
     pub(crate) fn bytes(&self, id: &GroupId) -> usize {
-        let members = entries(id, &self.members) + entries(id, &self.targets) + entries(id, &self.currents);
+        let members = entries(id, &self.members.profiles) + entries(id, &self.targets) + entries(id, &self.currents);
         let patterns = self.patterns.iter().map(|(text, matches)| pattern_bytes(text, Some(matches)));
         members + patterns.chain(self.topic_subscribers.keys().map(|topic| index_bytes(topic))).sum::<usize>()
     }
@@ -19,7 +19,7 @@ impl ConsumerGroup {
             Change::Target(member, new) => replaced(id, &self.targets, member, new.as_ref()),
             Change::Current(member, new) => replaced(id, &self.currents, member, new.as_ref()),
             Change::Member(member, new) => {
-                let [before, after] = replaced(id, &self.members, member, new.as_ref());
+                let [before, after] = replaced(id, &self.members.profiles, member, new.as_ref());
                 let topics = new.iter().flat_map(|profile| &profile.topics);
                 let added = topics.filter(|topic| !self.topic_subscribers.contains_key(*topic));
                 [before, after + added.map(|topic| index_bytes(topic)).sum::<usize>()]

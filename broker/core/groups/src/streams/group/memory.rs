@@ -19,7 +19,7 @@ const TOPOLOGY_WEIGHT: usize = 8;
 
 impl StreamsGroup {
     pub(crate) fn bytes(&self, id: &GroupId) -> usize {
-        let members = entries(id, &self.members) + entries(id, &self.targets) + entries(id, &self.currents);
+        let members = entries(id, &self.members.profiles) + entries(id, &self.targets) + entries(id, &self.currents);
         let reports = self.notes.sessions.values().flat_map(|one| [&*one.report.offsets, &*one.report.end_offsets]);
         members + sum(reports) + sum(&self.topology)
     }
@@ -29,7 +29,7 @@ impl StreamsGroup {
         match change {
             Change::Target(member, new) => replaced(id, &self.targets, member, new.as_ref()),
             Change::Current(member, new) => replaced(id, &self.currents, member, new.as_ref()),
-            Change::Member(member, new) => replaced(id, &self.members, member, new.as_ref()),
+            Change::Member(member, new) => replaced(id, &self.members.profiles, member, new.as_ref()),
             Change::Topology(new) => [sum(&self.topology), sum(new)],
             Change::Epoch(_) | Change::TargetEpoch(_) => [0, 0],
         }
