@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Wake, Waker};
 use std::time::{Duration, Instant};
 
+use ottla_waiting::OnDrop;
 use parking_lot::{Condvar, Mutex};
 use tokio::runtime::Handle;
 
@@ -117,7 +118,9 @@ impl Reserve {
     pub(crate) fn new(runtime: &Handle) -> Reserve {
         let size = if RESERVE < runtime.metrics().num_workers() { RESERVE } else { 0 };
         let rest = Arc::<Rest>::default();
-        let end = End { rest: Arc::clone(&rest), size: runtime.metrics().num_workers() };
+        // The runtime drops this task at shutdown, and then waits for its threads. So all of them must wake up.
+        let (parked, workers) = (Arc::clone(&rest), runtime.metrics().num_workers());
+        let end = OnDrop::new(move || parked.call(workers));
         runtime.spawn(async move {
             let _end = end;
             std::future::pending::<()>().await;
@@ -177,18 +180,6 @@ fn is_worker() -> bool {
     let waker = Waker::from(Arc::clone(&is_woken));
     let _pending = pin!(tokio::task::yield_now()).poll(&mut Context::from_waker(&waker));
     !is_woken.0.load(Ordering::Relaxed)
-}
-
-/// Wakes all parked threads when the runtime drops it at shutdown, because the runtime waits for its threads.
-struct End {
-    rest: Arc<Rest>,
-    size: usize,
-}
-
-impl Drop for End {
-    fn drop(&mut self) {
-        self.rest.call(self.size);
-    }
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use ottla_peers::{ClusterView, PeerAnswer, PeerError, PeerTraffic, PeerVersions,
 use ottla_quorum::{Event, Quorum, Role};
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Now, Offset};
 use ottla_waiting::backlog::Backlog;
-use ottla_waiting::{BoxFuture, Disk, Disks, Due, Lock, OnCancel, Watched, Woken, Work, before, ranks};
+use ottla_waiting::{BoxFuture, Disk, Disks, Due, Lock, OnDrop, Watched, Woken, Work, before, ranks};
 use ottla_wire::{ErrorCode, Message};
 
 use crate::metrics::{ControllerMeters, QuorumMetrics};
@@ -236,7 +236,7 @@ impl ControllerThread {
         let place = is_for_client.then(|| Arc::clone(&self.queued_clients));
         let is_crowded = place.as_ref().is_some_and(|place| QUEUED_CLIENTS_MAX < Arc::strong_count(place) - 1);
         let meters = Arc::clone(&self.meters);
-        let abandoned = OnCancel::new(move || meters.on_abandoned());
+        let abandoned = OnDrop::new(move || meters.on_abandoned());
         self.disks.run_cancellable(METADATA_DISK, if is_crowded { Work::Decide } else { Work::Arrange }, move || {
             drop(place);
             abandoned.disarm();

@@ -9,6 +9,8 @@ use std::sync::Arc;
 
 use ottla_vocabulary::Instant;
 
+use crate::OnDrop;
+
 thread_local! {
     static CURRENT: RefCell<Option<Account>> = const { RefCell::new(None) };
 }
@@ -16,9 +18,6 @@ thread_local! {
 /// The recipient of charges for the running time of jobs.
 #[derive(Clone)]
 pub struct Account(Arc<dyn Fn(Instant) + Send + Sync>);
-
-/// Restores the thread's previous account, even after a panic.
-struct Entered(Option<Account>);
 
 impl Account {
     /// Creates an account. `charge` is called after each job, with the time at which the job started running.
@@ -33,7 +32,8 @@ impl Account {
 
     /// Runs `act`, and charges the jobs that it queues to `account`.
     pub fn within<T>(account: Option<&Account>, act: impl FnOnce() -> T) -> T {
-        let _entered = Entered(CURRENT.replace(account.cloned()));
+        let before = CURRENT.replace(account.cloned());
+        let _even_after_a_panic = OnDrop::new(|| CURRENT.set(before));
         act()
     }
 
@@ -46,12 +46,6 @@ impl Account {
 impl fmt::Debug for Account {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Account")
-    }
-}
-
-impl Drop for Entered {
-    fn drop(&mut self) {
-        CURRENT.set(self.0.take());
     }
 }
 

@@ -11,7 +11,7 @@ use std::cell::{Cell, RefCell};
 use ottla_vocabulary::Duration;
 use parking_lot::{Mutex, MutexGuard};
 
-use crate::{blocking, ranks};
+use crate::{OnDrop, blocking, ranks};
 
 /// How long a thread waits for a lock before it assumes that the holder is waiting for a disk. Appending a mebibyte to
 /// the page cache takes less.
@@ -36,25 +36,6 @@ pub struct Lock<T> {
     value: Mutex<T>,
 }
 
-/// Marks a rank as held by this thread until it is dropped.
-struct Held {
-    before: u8,
-}
-
-impl Held {
-    fn begin(rank: Rank) -> Held {
-        let before = HELD.replace(rank.0);
-        debug_assert!(before < rank.0, "a lock of rank {} is taken while one of rank {before} is held", rank.0);
-        Held { before }
-    }
-}
-
-impl Drop for Held {
-    fn drop(&mut self) {
-        HELD.set(self.before);
-    }
-}
-
 impl<T> Lock<T> {
     /// Creates a lock with this rank, which must be above 0.
     pub const fn new(rank: Rank, value: T) -> Lock<T> {
@@ -74,7 +55,8 @@ impl<T> Lock<T> {
         Some(act(&mut value))
     }
 
-    fn enter(&self) -> Held {
+    /// Marks the rank as held by this thread until the guard is dropped.
+    fn enter(&self) -> OnDrop<impl FnOnce()> {
         if let Some(preempt) = PREEMPTION.get()
             && HELD.get() == 0
         {
@@ -85,7 +67,10 @@ impl<T> Lock<T> {
                 taken.iter_mut().for_each(|taken| taken.push(std::ptr::from_ref(self).addr()));
             });
         }
-        Held::begin(self.rank)
+        let Rank(rank) = self.rank;
+        let before = HELD.replace(rank);
+        debug_assert!(before < rank, "a lock of rank {rank} is taken while one of rank {before} is held");
+        OnDrop::new(move || HELD.set(before))
     }
 
     fn acquire(&self) -> MutexGuard<'_, T> {

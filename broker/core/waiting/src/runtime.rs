@@ -15,6 +15,7 @@ use std::task::Poll;
 use futures_channel::oneshot;
 use ottla_vocabulary::{Duration, Instant, Now};
 
+use crate::OnDrop;
 use crate::account::Account;
 use crate::vacancies::Vacancies;
 
@@ -158,18 +159,6 @@ impl<T: Send + 'static> MaybeReady<T> {
     }
 }
 
-/// Calls [`Runtime::waited`] when dropped, even if the work panics.
-struct Waiting<'r> {
-    runtime: &'r dyn Runtime,
-    disk: Disk,
-}
-
-impl Drop for Waiting<'_> {
-    fn drop(&mut self) {
-        self.runtime.waited(self.disk);
-    }
-}
-
 impl Disks {
     /// Creates the disks of a runtime.
     pub fn new(runtime: Arc<dyn Runtime>) -> Disks {
@@ -192,8 +181,8 @@ impl Disks {
     }
 
     /// Returns a guard that lets this thread block on the disk, if the runtime allows it.
-    fn enter(&self, disk: Disk) -> Option<Waiting<'_>> {
-        self.runtime.may_wait(disk).then(|| Waiting { runtime: self.runtime.as_ref(), disk })
+    fn enter(&self, disk: Disk) -> Option<OnDrop<impl FnOnce()>> {
+        self.runtime.may_wait(disk).then(|| OnDrop::new(move || self.runtime.waited(disk)))
     }
 
     /// Runs `act` on one of the disk's threads, even if the returned future is dropped.

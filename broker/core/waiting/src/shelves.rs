@@ -28,7 +28,8 @@ pub struct Shards<T>(Vec<Shard<T>>);
 struct Shard<T>(Mutex<T>);
 
 impl<T: Default> Shards<T> {
-    fn new(count: usize) -> Shards<T> {
+    /// Creates this many values, up to a maximum.
+    pub fn new(count: usize) -> Shards<T> {
         Shards((0..count.clamp(1, SHARDS_MAX)).map(|_| Shard::default()).collect())
     }
 

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 
 use crate::lock::set_preemption;
 use crate::runtime::{BoxFuture, Disk, Job, Runtime, Work};
+use crate::{OnDrop, entropy};
 
 /// A runtime whose choices all follow from a seed. Clones share the same runtime.
 #[derive(Clone)]
@@ -20,6 +21,7 @@ pub struct Simulated {
     state: Arc<Mutex<State>>,
 }
 
+#[derive(Default)]
 struct State {
     random: u64,
     now: Now,
@@ -39,6 +41,12 @@ enum Task {
     /// The task is being polled. It may be preempted, and woken in the meantime.
     Running,
     Over,
+}
+
+/// The task or job that runs next.
+enum Next {
+    Task(usize, BoxFuture<()>),
+    Job((Disk, Work), Job),
 }
 
 thread_local! {
@@ -66,18 +74,7 @@ impl<T> Outcome<T> {
 impl Simulated {
     /// Creates a runtime at time zero that never preempts tasks.
     pub fn new(seed: u64) -> Simulated {
-        let state = State {
-            random: seed,
-            now: Now::default(),
-            tasks: Vec::new(),
-            ready: Vec::new(),
-            timers: BTreeMap::new(),
-            jobs: BTreeMap::new(),
-            hanging: BTreeSet::new(),
-            busy: BTreeSet::new(),
-            preempts: false,
-        };
-        Simulated { state: Arc::new(Mutex::new(state)) }
+        Simulated { state: Arc::new(Mutex::new(State { random: seed, ..State::default() })) }
     }
 
     /// Creates a runtime that may preempt a task whenever it takes a lock.
@@ -100,45 +97,10 @@ impl Simulated {
 
     /// Runs one task or job that is ready; returns false if there is none.
     pub fn step(&self) -> bool {
-        enum Next {
-            Task(usize, BoxFuture<()>),
-            Job((Disk, Work), Job),
-        }
-        let next = {
-            let state = &mut *self.state.lock();
-            let (tasks, hanging, busy) = (&state.tasks, &state.hanging, &state.busy);
-            state.ready.retain(|id| !matches!(tasks[*id], Task::Over));
-            let ready = state.ready.iter().filter(|id| matches!(tasks[**id], Task::Waiting(_)));
-            let is_free = |lane: &(Disk, Work)| !hanging.contains(lane) && !busy.contains(lane);
-            let lanes = state.jobs.iter().filter(|(lane, jobs)| !jobs.is_empty() && is_free(lane));
-            // This runs for every task of every simulated node, so it counts instead of collecting.
-            let (ready_count, lane_count) = (ready.clone().count(), lanes.clone().count());
-            if ready_count + lane_count == 0 {
-                return false;
-            }
-            let choice = below(&mut state.random, (ready_count + lane_count) as u64) as usize;
-            let task = ready.copied().nth(choice);
-            let lane = choice.checked_sub(ready_count).and_then(|place| lanes.map(|(lane, _)| *lane).nth(place));
-            match (task, lane) {
-                (Some(id), _) => {
-                    state.ready.retain(|other| *other != id);
-                    match std::mem::replace(&mut state.tasks[id], Task::Running) {
-                        Task::Waiting(task) => Some(Next::Task(id, task)),
-                        Task::Running | Task::Over => None,
-                    }
-                }
-                (None, Some(lane)) => {
-                    if lane.1.threads_max(lane.0) == 1 {
-                        state.busy.insert(lane);
-                    }
-                    state.jobs.get_mut(&lane).and_then(VecDeque::pop_front).map(|job| Next::Job(lane, job))
-                }
-                (None, None) => None,
-            }
-        };
-        let _current = Running::begin(self);
+        let Some(next) = self.state.lock().choose() else { return false };
+        let _current = self.enter();
         match next {
-            Some(Next::Task(id, mut task)) => {
+            Next::Task(id, mut task) => {
                 let waker = Waker::from(Arc::new(Ready { id, state: Arc::clone(&self.state) }));
                 let is_over = task.as_mut().poll(&mut Context::from_waker(&waker)).is_ready();
                 // Drop the task without holding the lock, because its destructors may call back into the runtime.
@@ -147,13 +109,22 @@ impl Simulated {
                     *place = task;
                 }
             }
-            Some(Next::Job(lane, job)) => {
+            Next::Job(lane, job) => {
                 job();
                 self.state.lock().busy.remove(&lane);
             }
-            None => {}
         }
         true
+    }
+
+    /// Makes this runtime current on this thread until the guard is dropped.
+    fn enter(&self) -> OnDrop<impl FnOnce()> {
+        let before = CURRENT.replace(Some(self.clone()));
+        let preemption = set_preemption(self.state.lock().preempts.then_some(preempt));
+        OnDrop::new(move || {
+            set_preemption(preemption);
+            CURRENT.replace(before);
+        })
     }
 
     /// Runs until nothing is ready. No time passes.
@@ -222,7 +193,7 @@ impl Simulated {
     /// Runs one job of a hanging lane, which simulates a disk that is merely slow.
     pub fn run_one_job(&self, disk: Disk, work: Work) {
         let job = self.state.lock().jobs.get_mut(&(disk, work)).and_then(VecDeque::pop_front);
-        let _current = Running::begin(self);
+        let _current = self.enter();
         job.into_iter().for_each(|job| job());
     }
 
@@ -259,44 +230,38 @@ impl Simulated {
 }
 
 impl State {
+    /// Takes one of the tasks and jobs that are ready.
+    fn choose(&mut self) -> Option<Next> {
+        self.ready.retain(|id| !matches!(self.tasks[*id], Task::Over));
+        let mut ready = self.ready.iter().filter(|id| matches!(self.tasks[**id], Task::Waiting(_)));
+        let is_free = |lane: &(Disk, Work)| !self.hanging.contains(lane) && !self.busy.contains(lane);
+        let mut lanes = self.jobs.iter().filter(|(lane, jobs)| !jobs.is_empty() && is_free(lane));
+        // This runs for every task of every simulated node, so it counts instead of collecting.
+        let (ready_count, lane_count) = (ready.clone().count(), lanes.clone().count());
+        if ready_count + lane_count == 0 {
+            return None;
+        }
+        let choice = (entropy::advance(&mut self.random) % (ready_count + lane_count) as u64) as usize;
+        if let Some(&id) = ready.nth(choice) {
+            self.ready.retain(|other| *other != id);
+            let Task::Waiting(task) = std::mem::replace(&mut self.tasks[id], Task::Running) else { return None };
+            return Some(Next::Task(id, task));
+        }
+        let (&(disk, work), _) = lanes.nth(choice - ready_count)?;
+        if work.threads_max(disk) == 1 {
+            self.busy.insert((disk, work));
+        }
+        Some(Next::Job((disk, work), self.jobs.get_mut(&(disk, work))?.pop_front()?))
+    }
+
     fn below(&mut self, bound: u64) -> u64 {
-        below(&mut self.random, bound)
+        entropy::advance(&mut self.random) % bound
     }
 
     fn advance(&mut self, to: Instant) {
         let passed = to.since(self.now.instant);
         self.now.instant = self.now.instant.max(to);
         self.now.wall.0 += i64::try_from(passed.as_millis()).unwrap_or(0);
-    }
-}
-
-/// Draws a number below a bound (SplitMix64).
-fn below(random: &mut u64, bound: u64) -> u64 {
-    *random = random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let mut mixed = *random;
-    mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    (mixed ^ (mixed >> 31)) % bound
-}
-
-/// Makes a runtime current on this thread until it is dropped.
-struct Running {
-    before: Option<Simulated>,
-    preemption: Option<fn()>,
-}
-
-impl Running {
-    fn begin(simulated: &Simulated) -> Running {
-        let preempts = simulated.state.lock().preempts;
-        let before = CURRENT.replace(Some(simulated.clone()));
-        Running { before, preemption: set_preemption(preempts.then_some(preempt)) }
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        set_preemption(self.preemption);
-        CURRENT.replace(self.before.take());
     }
 }
 
@@ -320,18 +285,6 @@ impl Wake for Ready {
     }
 }
 
-/// Removes a timer when its future is dropped.
-struct Timer {
-    key: (Instant, u64),
-    state: Arc<Mutex<State>>,
-}
-
-impl Drop for Timer {
-    fn drop(&mut self) {
-        let _waker = self.state.lock().timers.remove(&self.key);
-    }
-}
-
 impl Runtime for Simulated {
     fn now(&self) -> Now {
         self.state.lock().now
@@ -340,14 +293,17 @@ impl Runtime for Simulated {
     fn sleep_until(&self, at: Instant) -> BoxFuture<()> {
         let state = Arc::clone(&self.state);
         Box::pin(async move {
-            let number = state.lock().below(u64::MAX);
-            let timer = Timer { key: (at, number), state };
+            let key = (at, state.lock().below(u64::MAX));
+            let _timer = OnDrop::new(|| {
+                // The waker is dropped after the lock.
+                let _waker = state.lock().timers.remove(&key);
+            });
             poll_fn(|context| {
-                let state = &mut *timer.state.lock();
+                let state = &mut *state.lock();
                 if at <= state.now.instant {
                     return Poll::Ready(());
                 }
-                state.timers.insert(timer.key, context.waker().clone());
+                state.timers.insert(key, context.waker().clone());
                 Poll::Pending
             })
             .await;

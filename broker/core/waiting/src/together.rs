@@ -7,7 +7,7 @@
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use crate::{Inbox, OnCancel};
+use crate::{Inbox, OnDrop};
 
 /// The number of recent inboxes that are searched for a duplicate. One that is missed costs only a lock.
 const RECENT_MAX: usize = 8;
@@ -22,7 +22,7 @@ pub fn wake_together<T>(act: impl FnOnce() -> T) -> T {
     if IS_DEFERRING.replace(true) {
         return act();
     }
-    let _even_after_a_panic = OnCancel::new(|| {
+    let _even_after_a_panic = OnDrop::new(|| {
         IS_DEFERRING.set(false);
         wake_deferred();
     });

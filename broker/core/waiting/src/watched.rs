@@ -12,6 +12,7 @@ use std::task::{Poll, Waker};
 
 use ottla_vocabulary::Offset;
 
+use crate::OnDrop;
 use crate::lock::{Lock, Rank};
 use crate::together::notify;
 
@@ -137,6 +138,14 @@ struct State<T> {
     tickets: u64,
 }
 
+impl<T> State<T> {
+    fn register(&mut self, beyond: Offset, inbox: &Arc<Inbox>, key: u32) -> Ticket {
+        self.tickets += 1;
+        self.waiters.insert(self.tickets, Waiter { beyond, inbox: Arc::clone(inbox), key });
+        Ticket(self.tickets)
+    }
+}
+
 impl<T> Watched<T> {
     /// Creates a value whose lock has this rank.
     pub const fn new(rank: Rank, value: T, mark: Offset) -> Watched<T> {
@@ -205,16 +214,12 @@ impl<T> Watched<T> {
     pub fn watch(&self, seen: Seen, inbox: &Arc<Inbox>, key: u32) -> Ticket {
         let ticket = self.state.with(|state| {
             let must_wait = state.seen.mark <= seen.mark && state.seen.turn == seen.turn;
-            must_wait.then(|| {
-                state.tickets += 1;
-                state.waiters.insert(state.tickets, Waiter { beyond: seen.mark, inbox: Arc::clone(inbox), key });
-                state.tickets
-            })
+            must_wait.then(|| state.register(seen.mark, inbox, key))
         });
         if ticket.is_none() {
             inbox.put(key);
         }
-        Ticket(ticket.unwrap_or(0))
+        ticket.unwrap_or(Ticket(0))
     }
 
     /// Calls `test` with the value and the mark, and returns its result.
@@ -228,13 +233,7 @@ impl<T> Watched<T> {
         key: u32,
         test: impl FnOnce(&T, Offset) -> Option<R>,
     ) -> Result<R, Ticket> {
-        self.state.with(|state| {
-            test(&state.value, state.seen.mark).ok_or_else(|| {
-                state.tickets += 1;
-                state.waiters.insert(state.tickets, Waiter { beyond, inbox: Arc::clone(inbox), key });
-                Ticket(state.tickets)
-            })
-        })
+        self.state.with(|state| test(&state.value, state.seen.mark).ok_or_else(|| state.register(beyond, inbox, key)))
     }
 
     /// Cancels a registration, unless it has already fired.
@@ -262,7 +261,8 @@ impl<T> Watched<T> {
         };
         let inbox = Arc::new(Inbox::default());
         loop {
-            let _watch = Watch { watched: self, ticket: self.watch(seen, &inbox, 0) };
+            let ticket = self.watch(seen, &inbox, 0);
+            let _watch = OnDrop::new(move || self.unwatch(ticket));
             inbox.changed().await;
             inbox.take();
             match look() {
@@ -270,17 +270,5 @@ impl<T> Watched<T> {
                 Err(again) => seen = again,
             }
         }
-    }
-}
-
-/// Cancels a registration when dropped.
-struct Watch<'w, T> {
-    watched: &'w Watched<T>,
-    ticket: Ticket,
-}
-
-impl<T> Drop for Watch<'_, T> {
-    fn drop(&mut self) {
-        self.watched.unwatch(self.ticket);
     }
 }

@@ -13,7 +13,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use ottla_vocabulary::Principal;
-use ottla_waiting::{Charge, Usage};
+use ottla_waiting::{Charge, OnDrop, Usage};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -129,9 +129,6 @@ pub(crate) struct Share {
     charge: Charge,
 }
 
-/// Removes a cancelled waiter from its queue.
-struct Queued<'a>(&'a Arc<Budget>, Class, Ticket);
-
 impl Budget {
     pub(crate) fn new(total: usize) -> Arc<Budget> {
         Budget::counted_in(&Arc::new(Usage::within(total as u64)))
@@ -183,7 +180,7 @@ impl Budget {
             state.queues.entry(class).or_default().insert(ticket, Waiter { bytes, grant });
             ticket
         });
-        let _queued = Queued(self, class, ticket);
+        let _queued = OnDrop::new(|| drop(self.change(|state| state.dequeue(class, ticket))));
         granted.await.expect("a waiter stays in its queue until it has its share")
     }
 
@@ -340,12 +337,6 @@ impl Share {
 impl Drop for Share {
     fn drop(&mut self) {
         self.budget.change(|state| state.remove(self));
-    }
-}
-
-impl Drop for Queued<'_> {
-    fn drop(&mut self) {
-        self.0.change(|state| state.dequeue(self.1, self.2));
     }
 }
 

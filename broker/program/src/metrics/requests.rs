@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use ottla_api::ErrorCounts;
+use ottla_waiting::{OnDrop, Shards};
 use ottla_wire::{ApiKey, Reader, RequestHeader};
-use parking_lot::Mutex;
 
 pub(super) use self::totals::{Totals, add_histogram};
 
@@ -66,26 +66,18 @@ pub(crate) struct Sending {
 }
 
 /// The metrics of all requests.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct RequestTimes {
-    shards: [Shard; SHARDS],
+    shards: Shards<Totals>,
     /// Requests that wait for a turn, or for the memory of their responses.
     pub(crate) waiting_requests: QueueSize,
     /// Responses that wait for memory.
     pub(crate) waiting_responses: QueueSize,
 }
 
-/// Aligned, so that no two locks share a cache line.
-#[derive(Debug, Default)]
-#[repr(align(64))]
-struct Shard(Mutex<Totals>);
-
 /// The number of tasks that wait for something.
 #[derive(Debug, Default)]
 pub(crate) struct QueueSize(AtomicUsize);
-
-/// Counts in a [`QueueSize`] until it is dropped.
-pub(crate) struct Waiting<'a>(&'a QueueSize);
 
 impl RequestClass {
     /// Returns `None` if the header is malformed.
@@ -148,14 +140,17 @@ impl Sending {
     }
 }
 
+impl Default for RequestTimes {
+    fn default() -> RequestTimes {
+        let (waiting_requests, waiting_responses) = Default::default();
+        RequestTimes { shards: Shards::new(SHARDS), waiting_requests, waiting_responses }
+    }
+}
+
 impl RequestTimes {
     /// Counts the requests whose answers were sent together.
     pub(crate) fn record(&self, requests: &[Answered], sending: &Sending) {
-        static THREADS: AtomicUsize = AtomicUsize::new(0);
-        thread_local! {
-            static SHARD: usize = THREADS.fetch_add(1, Ordering::Relaxed) % SHARDS;
-        }
-        let mut totals = self.shards[SHARD.with(|shard| *shard)].0.lock();
+        let mut totals = self.shards.lock();
         for request in requests {
             totals.record(request, sending);
         }
@@ -163,27 +158,20 @@ impl RequestTimes {
 
     pub(super) fn totals(&self) -> Totals {
         let mut totals = Totals::default();
-        for shard in &self.shards {
-            totals.merge(&shard.0.lock());
-        }
+        self.shards.each().for_each(|shard| totals.merge(&shard));
         totals
     }
 }
 
 impl QueueSize {
-    pub(crate) fn enter(&self) -> Waiting<'_> {
+    /// Counts a task until the guard is dropped.
+    pub(crate) fn enter(&self) -> OnDrop<impl FnOnce()> {
         self.0.fetch_add(1, Ordering::Relaxed);
-        Waiting(self)
+        OnDrop::new(|| _ = self.0.fetch_sub(1, Ordering::Relaxed))
     }
 
     pub(super) fn get(&self) -> usize {
         self.0.load(Ordering::Relaxed)
-    }
-}
-
-impl Drop for Waiting<'_> {
-    fn drop(&mut self) {
-        self.0.0.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

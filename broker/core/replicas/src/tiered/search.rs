@@ -9,7 +9,7 @@ use ottla_commit_log::{Span, TimestampOffset};
 use ottla_records::{Codec, Decompressor};
 use ottla_tiering::{Lineage, Piece};
 use ottla_vocabulary::{LeaderEpoch, Offset, Timestamp};
-use ottla_waiting::{Inbox, OnCancel, Work, before};
+use ottla_waiting::{Inbox, OnDrop, Work, before};
 use ottla_wire::ErrorCode;
 
 use super::cache::CachedChunk;
@@ -94,7 +94,7 @@ impl Tiered {
         };
         let deadline = self.tier.env.disks.sleep(self.tier.config(|config| config.search_timeout));
         // The request's own timeout drops this future.
-        let expired = OnCancel::new(|| self.count(RemoteCount::ExpiredSearches, 1));
+        let expired = OnDrop::new(|| self.count(RemoteCount::ExpiredSearches, 1));
         let found = before(deadline, searched).await.ok_or(ErrorCode::RequestTimedOut)?;
         expired.disarm();
         found
