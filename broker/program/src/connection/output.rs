@@ -81,30 +81,16 @@ impl<'a> Output<'a> {
         let Shell { apis, memory, listings, traffic, .. } = self.shell;
         let queue = &traffic.requests.waiting_requests;
         // The waits are boxed, so that they add nothing to the size of an idle connection.
-        if let Some(bytes) = apis.wide_bytes(frame) {
-            return Box::pin(self.admit_wide(stream, frame, bytes, handle)).await;
+        if let Some(width) = apis.width(frame) {
+            return Box::pin(self.admit_wide(stream, frame, width, handle)).await;
         }
         if self.client.is_none() {
             return Ok(handle()?);
         }
-        match Cost::of(frame, memory.is_limited) {
-            Cost::Usual => Ok(handle()?),
-            Cost::Fetch(bytes) => {
-                self.share = Some(
-                    Box::pin(self.wait(
-                        stream,
-                        queue,
-                        memory.responses.reserve(self.caller.in_lane(Lane::Slow), bytes),
-                    ))
-                    .await?,
-                );
-                Ok(handle()?)
-            }
-            Cost::Report(place) => {
-                let reserved = memory.responses.reserve(self.caller, self.expect_report(place));
-                self.share = Some(Box::pin(self.wait(stream, queue, reserved)).await?);
-                Ok(handle()?)
-            }
+        let (caller, bytes) = match Cost::of(frame, memory.is_limited) {
+            Cost::Usual => return Ok(handle()?),
+            Cost::Fetch(bytes) => (self.caller.in_lane(Lane::Slow), bytes),
+            Cost::Report(place) => (self.caller, self.expect_report(place)),
             Cost::Listing => {
                 let listing = listings.run(&memory.responses, self.caller, || {
                     let handled = handle();
@@ -116,9 +102,11 @@ impl<'a> Output<'a> {
                 });
                 let (handled, share) = Box::pin(self.wait(stream, queue, listing)).await?;
                 self.share = Some(share);
-                Ok(handled?)
+                return Ok(handled?);
             }
-        }
+        };
+        self.share = Some(Box::pin(self.wait(stream, queue, memory.responses.reserve(caller, bytes))).await?);
+        Ok(handle()?)
     }
 
     /// Returns the memory to reserve for a report. Its response will correct the estimate.
@@ -134,25 +122,23 @@ impl<'a> Output<'a> {
         &mut self,
         stream: &Stream,
         frame: &[u8],
-        mut bytes: usize,
+        (purpose, mut bytes): (Purpose, usize),
         handle: impl FnOnce() -> Result<Handled, String>,
     ) -> Result<Handled, End> {
         let Shell { memory, listings, traffic, .. } = self.shell;
         let (caller, queue) = (self.caller, &traffic.requests.waiting_requests);
-        let purpose = Purpose::of(frame);
-        let is_from_node = match self.client {
-            None => purpose != Purpose::Forwarding,
-            Some(_) => self.claims_node && purpose == Purpose::Replication,
-        };
-        if is_from_node {
+        if wide::is_from_node(purpose, self.client.is_some(), self.claims_node) {
             // The share ends before the request waits, because it may wait for another request of a node.
-            let _share = self.wait(stream, queue, wide::reserve(&memory.node_entries, caller, bytes)).await??;
+            let _share =
+                self.wait(stream, queue, wide::reserve(&memory.node_entries, caller, purpose, bytes)).await??;
             return Ok(ottla_waiting::blocking(handle)?);
         }
-        if let Cost::Report(place) = Cost::of(frame, memory.is_limited) {
+        if purpose == Purpose::Other
+            && let Cost::Report(place) = Cost::of(frame, memory.is_limited)
+        {
             bytes = bytes.max(self.expect_report(place));
         }
-        let share = self.wait(stream, queue, wide::reserve(&memory.responses, caller, bytes)).await??;
+        let share = self.wait(stream, queue, wide::reserve(&memory.responses, caller, purpose, bytes)).await??;
         let mut handled = match purpose {
             Purpose::Consumption => handle()?,
             _ => self.wait(stream, queue, listings.run_wide(caller, handle)).await??,

@@ -41,9 +41,10 @@ pub(crate) struct Caller {
 pub(crate) enum Lane {
     #[default]
     Any,
-    /// Kept for seconds, by a slow link, a long poll or a wide request.
+    /// Kept for seconds, by a slow link or a long poll.
     Slow,
-    /// A frame whose beginning has arrived quickly, on a connection that is not known to be fast.
+    /// A frame whose beginning has arrived quickly, on a connection that is not known to be fast. Also a wide
+    /// request that is no long poll.
     Prompt,
     /// A connection whose last large message was fast.
     Fast,

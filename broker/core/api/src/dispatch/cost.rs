@@ -3,6 +3,7 @@
 use ottla_config::memory::FETCHED_PARTITION_BYTES;
 use ottla_wire::{ApiKey, FetchRequest, Message, Reader, RequestHeader};
 
+use super::wide::split;
 use crate::call::is_node_client_id;
 use crate::handlers::fetch::replica_id;
 
@@ -73,9 +74,8 @@ pub fn has_node_client_id(frame: &[u8]) -> bool {
 }
 
 /// Returns `None` for a follower, which may share a listener with clients and must not wait for them.
-pub(super) fn consumed_partitions(frame: &[u8]) -> Option<usize> {
-    let mut reader = Reader::new(frame);
-    let version = RequestHeader::read_frame(&mut reader).ok()?.1.request_api_version;
+fn consumed_partitions(frame: &[u8]) -> Option<usize> {
+    let (_, version, mut reader) = split(frame)?;
     let request = FetchRequest::read(&mut reader, version).ok()?;
     (replica_id(version, &request) < 0).then(|| request.topics.iter().map(|topic| topic.partitions.len()).sum())
 }

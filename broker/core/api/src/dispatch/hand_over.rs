@@ -21,7 +21,7 @@ const CLIENT_ENTRIES_MAX: usize = 250_000;
 /// listener are never forwarded: an inactive controller rejects them.
 pub(super) fn hand_over<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Answered {
     if let Some(reason) = excess(context, &body) {
-        return Ok(MaybeReady::Now(wide::refuse(apis, context, &body, reason)));
+        return Ok(MaybeReady::Now(wide::refuse_request(apis, context, &body, reason)));
     }
     let is_here = apis.node.controller.active() == ActiveController::Here;
     if !is_here && !context.is_at_controller() && is_forwarded(context.head.api) {

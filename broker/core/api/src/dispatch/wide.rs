@@ -6,12 +6,13 @@
 
 use ottla_config::memory::LIMIT;
 use ottla_wire::{
-    AlterPartitionRequest, ApiKey, Budget, ElectLeadersRequest, EnvelopeRequest, Message, Reader, RequestHeader,
+    AlterPartitionRequest, ApiKey, Budget, ElectLeadersRequest, EnvelopeRequest, FetchRequest, Message, Reader,
+    RequestHeader,
 };
 
-use super::cost::consumed_partitions;
 use super::refusals;
 use crate::call::{Answer, Apis, Body, Close, Context, request_bytes_max};
+use crate::handlers::fetch::replica_id;
 
 /// The memory of one entry in the costliest handlers except Fetch, from its decoding to its part of the response.
 pub const ENTRY_BYTES: usize = 512;
@@ -38,23 +39,11 @@ pub enum Purpose {
     Other,
 }
 
-impl Purpose {
-    /// Returns the purpose of a frame.
-    pub fn of(frame: &[u8]) -> Purpose {
-        match split(frame).map(|(api, ..)| api) {
-            Some(ApiKey::Fetch) if consumed_partitions(frame).is_some() => Purpose::Consumption,
-            Some(ApiKey::Fetch | ApiKey::OffsetForLeaderEpoch | ApiKey::WriteTxnMarkers) => Purpose::Replication,
-            Some(ApiKey::Envelope) => Purpose::Forwarding,
-            _ => Purpose::Other,
-        }
-    }
-}
-
 impl Apis {
-    /// Returns the memory to reserve before a frame is handled, if it has very many entries.
+    /// Returns the purpose of a frame with very many entries, and the memory to reserve before it is handled.
     ///
     /// A produce is left out, because its records outweigh its entries.
-    pub fn wide_bytes(&self, frame: &[u8]) -> Option<usize> {
+    pub fn width(&self, frame: &[u8]) -> Option<(Purpose, usize)> {
         let is = |api: ApiKey| frame.starts_with(&api.key().to_be_bytes());
         let (usual_bytes_max, entry_bytes) = match is(ApiKey::Fetch) {
             // A fetch also keeps its entries in a session.
@@ -65,18 +54,26 @@ impl Apis {
             return None;
         }
         let (api, version, mut body) = split(frame)?;
-        let entries = if api == ApiKey::Envelope {
-            let envelope = EnvelopeRequest::read(&mut body, version).ok()?;
-            let (api, version, body) = split(&envelope.request_data)?;
-            entries(api, version, body)?
-        } else {
-            entries(api, version, body)?
+        let (purpose, entries) = match api {
+            ApiKey::Fetch => {
+                let is_consumer = replica_id(version, &FetchRequest::read(&mut body, version).ok()?) < 0;
+                (if is_consumer { Purpose::Consumption } else { Purpose::Replication }, body.entries())
+            }
+            ApiKey::Envelope => {
+                let envelope = EnvelopeRequest::read(&mut body, version).ok()?;
+                let (api, version, body) = split(&envelope.request_data)?;
+                (Purpose::Forwarding, entries(api, version, body)?)
+            }
+            ApiKey::OffsetForLeaderEpoch | ApiKey::WriteTxnMarkers => {
+                (Purpose::Replication, entries(api, version, body)?)
+            }
+            _ => (Purpose::Other, entries(api, version, body)?),
         };
         if entries <= USUAL_ENTRIES_MAX {
             return None;
         }
         // The refusal of a wider request stays within the same limit.
-        Some(request_bytes_max(&self.node.config()).min(entries * entry_bytes))
+        Some((purpose, request_bytes_max(&self.node.config()).min(entries * entry_bytes)))
     }
 }
 
@@ -88,7 +85,7 @@ pub(super) fn check(apis: &Apis, context: &Context<'_>, body: &Body<'_>) -> Opti
         "a request may name {entries_max} topics, partitions and other entries (got {entries}); \
          raise the memory limit ({LIMIT})"
     );
-    Some(refuse(apis, context, body, reason))
+    Some(refuse_request(apis, context, body, reason))
 }
 
 /// Returns the number of a request's entries, if it has more than `entries_max`.
@@ -101,7 +98,7 @@ pub(super) fn entries_beyond(entries_max: usize, context: &Context<'_>, body: &B
 }
 
 /// Refuses a whole request with POLICY_VIOLATION, or closes its connection if that is impossible.
-pub(super) fn refuse(apis: &Apis, context: &Context<'_>, body: &Body<'_>, reason: String) -> Answer {
+pub(super) fn refuse_request(apis: &Apis, context: &Context<'_>, body: &Body<'_>, reason: String) -> Answer {
     apis.log_refusal(context, &reason);
     let mut budget = Budget::of(request_bytes_max(context.view.config));
     match refusals::response(context, body.reader.clone(), &reason, &mut budget) {
@@ -111,7 +108,7 @@ pub(super) fn refuse(apis: &Apis, context: &Context<'_>, body: &Body<'_>, reason
 }
 
 /// Returns the API, the version and the body of a frame.
-fn split(frame: &[u8]) -> Option<(ApiKey, i16, Reader<'_>)> {
+pub(super) fn split(frame: &[u8]) -> Option<(ApiKey, i16, Reader<'_>)> {
     let mut reader = Reader::new(frame);
     let (api, header) = RequestHeader::read_frame(&mut reader).ok()?;
     Some((api, header.request_api_version, reader))

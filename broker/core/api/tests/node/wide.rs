@@ -116,7 +116,7 @@ fn a_request_takes_about_the_memory_that_it_reserves() {
         requests::each(&width, |api, versions, encode| {
             let frame = encode(*versions.end());
             // A short fetch is not counted, and the rest have only four entries.
-            let Some(reserved) = world.apis.wide_bytes(&frame) else {
+            let Some((_, reserved)) = world.apis.width(&frame) else {
                 return assert!(frame.len() < if api == ApiKey::Fetch { 32 << 10 } else { 200 }, "{api:?}");
             };
             let peak = allocation_counter::measure(|| drop(send(&mut world, api, &frame))).bytes_max as usize;
@@ -134,8 +134,7 @@ fn a_wide_fetch_reserves_memory_whoever_claims_to_send_it() {
         let forgotten_topics_data = vec![topic.clone()].into();
         let request = FetchRequest { replica_id, forgotten_topics_data, ..Default::default() };
         let frame = frame::request_frame(&request, 12, 5, None).unwrap().into_bytes().split_off(4);
-        assert!(Some(10_000 * ENTRY_BYTES) <= world.apis.wide_bytes(&frame));
-        assert_eq!(Purpose::of(&frame), purpose);
+        assert_eq!(world.apis.width(&frame), Some((purpose, 10_001 * 2 * ENTRY_BYTES)));
     }
 }
 
@@ -150,7 +149,7 @@ fn an_election_reserves_memory_for_the_names_that_it_quotes_and_has_a_limit_of_i
         frame::request_frame(&request, 2, 5, None).unwrap().into_bytes().split_off(4)
     };
     for frame in [election(64, 4000), election(249, 4000)] {
-        let reserved = world.apis.wide_bytes(&frame).unwrap();
+        let (_, reserved) = world.apis.width(&frame).unwrap();
         let peak = allocation_counter::measure(|| drop(send(&mut world, ApiKey::ElectLeaders, &frame))).bytes_max;
         assert!(peak as usize <= reserved + reserved / 8, "it took {peak} bytes, and reserved {reserved}");
     }
@@ -180,11 +179,12 @@ fn a_forwarded_request_reserves_memory_and_a_false_count_reserves_none() {
     let mut frame = frame::request_frame(&request, 0, 5, None).unwrap().into_bytes().split_off(4);
     let envelope = EnvelopeRequest { request_data: frame.as_slice().into(), ..Default::default() };
     let envelope = frame::request_frame(&envelope, 0, 5, None).unwrap().into_bytes();
-    assert_eq!([&frame, &envelope[4..]].map(|frame| world.apis.wide_bytes(frame)), [Some(10_000 * ENTRY_BYTES); 2]);
+    assert_eq!(world.apis.width(&frame), Some((Purpose::Other, 10_000 * ENTRY_BYTES)));
+    assert_eq!(world.apis.width(&envelope[4..]), Some((Purpose::Forwarding, 10_000 * ENTRY_BYTES)));
 
     for count in [10_001, i32::MAX] {
         frame[10..14].copy_from_slice(&count.to_be_bytes());
-        assert_eq!(world.apis.wide_bytes(&frame), None);
+        assert_eq!(world.apis.width(&frame), None);
         let peak = allocation_counter::measure(|| assert!(matches!(world.send_frame(&frame), Came::Close(_))));
         assert!(peak.bytes_max < 4096, "{peak:?}");
     }
