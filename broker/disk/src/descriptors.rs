@@ -49,29 +49,21 @@ impl Descriptors {
 
     /// Closes files until one more fits the budget.
     pub(crate) fn make_room(&self) {
-        while self.open() >= self.budget {
-            if !self.close_one() {
-                return; // all are in use: exceeding the budget is better than failing a request
-            }
-        }
+        // If all are in use, exceeding the budget is better than failing a request.
+        while self.budget <= self.open() && self.close_one() {}
     }
 
     /// Runs `open`. If the process is out of descriptors despite the budget, closes half of the files and retries once.
     pub(crate) fn open_with_room<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
         match open() {
             Err(error) if is_out_of_descriptors(&error) => {
-                self.close_half();
+                let mut remaining = self.open().div_ceil(2);
+                while 0 < remaining && self.close_one() {
+                    remaining -= 1;
+                }
                 open()
             }
             opened => opened,
-        }
-    }
-
-    fn close_half(&self) {
-        for _ in 0..self.open().div_ceil(2) {
-            if !self.close_one() {
-                return;
-            }
         }
     }
 

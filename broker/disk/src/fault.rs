@@ -10,7 +10,6 @@ use rustix::io::Errno;
 pub(crate) fn refuse(act: FileOperation, path: &Path, error: &io::Error) -> FileError {
     let fault = match error.raw_os_error().map(Errno::from_raw_os_error) {
         Some(Errno::NOSPC | Errno::DQUOT) => FileFault::Full,
-        Some(Errno::NOENT) => FileFault::NotFound,
         _ if is_out_of_descriptors(error) => FileFault::Descriptors,
         _ if error.kind() == io::ErrorKind::NotFound => FileFault::NotFound,
         _ => FileFault::Io(error.to_string()),

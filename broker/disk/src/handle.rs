@@ -147,8 +147,7 @@ impl LogFile for Handle {
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        let open = self.open(FileOperation::Open)?; // a failed sync is permanent, but a failed open can be retried
-        blocking(|| open.file.sync_data()).map_err(|error| refuse(FileOperation::Sync, self.path(), &error))
+        self.open(FileOperation::Open)?.sync() // a failed sync is permanent, but a failed open can be retried
     }
 
     fn forget_cached(&self, from: u64) -> Result<(), FileError> {
@@ -180,7 +179,20 @@ impl LogFile for Handle {
 
 impl Descriptor for OpenFile {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
-        self.known.read(&self.file, position, buffer)
+        let mut filled = 0;
+        while filled < buffer.len() {
+            let (rest, from) = (&mut buffer[filled..], position + filled as u64);
+            match cached::read(&self.file, from, rest).map_or_else(|| blocking(|| self.file.read_at(rest, from)), Ok) {
+                Ok(0) => break,
+                Ok(read) => filled += read,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => {
+                    *self.known.unreadable.lock() = Some(position + filled as u64..position + buffer.len() as u64);
+                    return Err(refuse(FileOperation::Read, &self.known.path, &error));
+                }
+            }
+        }
+        Ok(filled)
     }
 
     fn read_cached(&self, position: u64, buffer: &mut [u8]) -> Result<Option<usize>, FileError> {
@@ -193,25 +205,6 @@ impl Descriptor for OpenFile {
 
     fn fd(&self) -> Option<BorrowedFd<'_>> {
         self.is_sendable.get_or_init(|| cached::is_readable(&self.file)).then(|| self.file.as_fd())
-    }
-}
-
-impl SharedState {
-    fn read(&self, file: &File, position: u64, buffer: &mut [u8]) -> Result<usize, FileError> {
-        let mut filled = 0;
-        while filled < buffer.len() {
-            let (rest, from) = (&mut buffer[filled..], position + filled as u64);
-            match cached::read(file, from, rest).map_or_else(|| blocking(|| file.read_at(rest, from)), Ok) {
-                Ok(0) => break,
-                Ok(read) => filled += read,
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => {
-                    *self.unreadable.lock() = Some(position + filled as u64..position + buffer.len() as u64);
-                    return Err(refuse(FileOperation::Read, &self.path, &error));
-                }
-            }
-        }
-        Ok(filled)
     }
 }
 
