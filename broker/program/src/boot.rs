@@ -34,14 +34,13 @@ use crate::host;
 use crate::http::Health;
 use crate::kerberos::Kerberos;
 use crate::key_files;
-use crate::listener::{Buffers, Served, accept, bind, reject_during_slow_start, resolve};
+use crate::listener::{Bound, Served, begin_accepting, bind, reject_during_slow_start, resolve};
 use crate::logging::Levels;
 use crate::memory;
 use crate::metrics::Exposition;
 use crate::options::Serve;
 use crate::peers::TcpNetwork;
 use crate::preflight::Trials;
-use crate::rack;
 use crate::random::seed;
 use crate::request_trace::keep_tracing;
 use crate::revocation::keep_revoking;
@@ -69,9 +68,6 @@ pub struct Running {
     health: Health,
 }
 
-/// Listeners with their bound sockets.
-pub(crate) type Sockets = Vec<(Arc<Served>, TcpListener)>;
-
 /// How the process's file descriptors are divided, so that partitions and clients cannot starve each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Descriptors {
@@ -91,46 +87,28 @@ impl Descriptors {
     }
 }
 
-/// Logs the duration of each startup step.
-struct Steps {
-    start: Instant,
-    last: Instant,
-}
-
-impl Steps {
-    fn begin() -> Steps {
-        let now = Instant::now();
-        Steps { start: now, last: now }
-    }
-
-    fn done(&mut self, what: &str) {
-        let now = Instant::now();
-        tracing::debug!(micros = (now - self.last).as_micros() as u64, "{what}");
-        self.last = now;
-    }
-}
-
 /// Starts a broker and returns once it is serving.
 ///
 /// # Errors
 /// If the configuration is invalid, an address is in use, or the log directories are unusable.
 pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
-    let mut steps = Steps::begin();
+    let start = Instant::now();
+    let mut done = step_logger(start);
     let clocks = Clocks::start();
     // 1. Read the configuration.
-    let options = &host::settle(&rack::settle(options).await?).await?;
+    let options = &host::settle(options).await?;
     let config = load_config(options)?;
     levels.configure(&config.ottla.log_levels);
     let stores = Stores::load(&config)?;
     let kerberos = Kerberos::load(&config)?;
     let addresses = addresses(&config, &stores).await?;
     let metrics = settings::metrics_address(options, &config).await?;
-    steps.done("read the configuration");
+    done("read the configuration");
     let descriptors = Descriptors::of(ottla_disk::raise_descriptor_limit());
     tracing::info!(files = descriptors.files, connections = descriptors.clients, "divided the file descriptors");
     // 2. Bind the addresses, so that a port conflict is detected before anything is written.
     let (sockets, http_socket) = bind_all(options, &config, addresses, metrics)?;
-    steps.done("bound the listeners");
+    done("bound the listeners");
     // 3. Serve health checks from now on: log recovery may take longer than a Kubernetes probe waits.
     let mut beside = JoinSet::new();
     let live = config_file::follow(options, &config, &mut beside);
@@ -162,7 +140,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let shell = Shell::new(Apis::new(node, hooks), threads, clocks, audit.clone(), services);
     let shown = watch::Sender::new(sockets.iter().map(|(served, _)| Arc::clone(served)).collect::<Vec<_>>());
     exposition.on_open(Arc::clone(&shell), shown.subscribe());
-    steps.done("opened the node");
+    done("opened the node");
     // 5. Start the background tasks.
     beside.spawn(memory::keep_up(Arc::clone(&shell)));
     beside.spawn(Arc::clone(&exposition).keep_measuring_lag());
@@ -179,9 +157,17 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     }
     // 6. Accept connections.
     let accepting = serve_listeners(&shell, &config, (sockets, shown), stores, descriptors, &mut beside).await?;
-    steps.done("entered service");
-    announce_service(options, &shell.node, steps.start.elapsed());
+    done("entered service");
+    announce_service(options, &shell.node, start.elapsed());
     Ok(Running { shell, accepting, beside, health })
+}
+
+/// Returns a function that logs the duration of the step that has just ended.
+fn step_logger(mut last: Instant) -> impl FnMut(&str) {
+    move |what| {
+        tracing::debug!(micros = last.elapsed().as_micros() as u64, "{what}");
+        last = Instant::now();
+    }
 }
 
 fn announce_service(options: &Serve, node: &Node, startup: Duration) {
@@ -214,7 +200,7 @@ async fn prepare_directories(options: &Serve, config: &BrokerConfig, network: Ar
 async fn serve_listeners(
     shell: &Arc<Shell>,
     config: &BrokerConfig,
-    (sockets, shown): (Sockets, watch::Sender<Vec<Arc<Served>>>),
+    (sockets, shown): (Vec<Bound>, watch::Sender<Vec<Arc<Served>>>),
     stores: Stores,
     descriptors: Descriptors,
     beside: &mut JoinSet<()>,
@@ -225,7 +211,8 @@ async fn serve_listeners(
     let mut accepting = JoinSet::new();
     let (for_clients, for_nodes): (Vec<_>, Vec<_>) =
         sockets.into_iter().partition(|(served, _)| served.listener.role == ListenerRole::Broker);
-    accept_all(shell, for_nodes, &Arc::new(ConnectionSet::new(descriptors.controllers)), beside)?;
+    let connection_set = Arc::new(ConnectionSet::new(descriptors.controllers));
+    for_nodes.into_iter().for_each(|bound| begin_accepting(shell, bound, &connection_set, beside));
     tokio::select! {
         entered = shell.node.enter_service() => entered?,
         never = reject_during_slow_start(&for_clients) => match never {},
@@ -233,9 +220,9 @@ async fn serve_listeners(
     let connection_set = Arc::new(ConnectionSet::new(descriptors.clients));
     let (fixed, others): (Vec<_>, Vec<_>) =
         for_clients.into_iter().partition(|(served, _)| config.listeners.is_fixed(&served.listener.name));
-    accept_all(shell, fixed, &connection_set, &mut accepting)?;
-    let dynamic = DynamicListeners::new(Arc::clone(shell), stores, connection_set, shown);
-    accepting.spawn(dynamic.take_over(config, others).follow());
+    fixed.into_iter().for_each(|bound| begin_accepting(shell, bound, &connection_set, &mut accepting));
+    let dynamic = DynamicListeners::take_over(Arc::clone(shell), stores, connection_set, (others, shown), config);
+    accepting.spawn(dynamic.follow());
     Ok(accepting)
 }
 
@@ -280,37 +267,20 @@ fn bind_all(
     config: &BrokerConfig,
     addresses: Vec<(Arc<Served>, SocketAddr)>,
     metrics: SocketAddr,
-) -> Result<(Sockets, TcpListener)> {
-    let (buffers, backlog) = (Buffers::of(&config.network), config.network.listen_backlog);
+) -> Result<(Vec<Bound>, TcpListener)> {
     let (mut sockets, mut refusals) = (Vec::new(), Vec::new());
     for (served, address) in addresses {
         let Listener { name, role } = &*served.listener;
-        match bind(name, address, settings::listener_setting(options, *role), backlog, buffers) {
+        match bind(name, address, settings::listener_setting(options, *role), Some(&config.network)) {
             Ok(socket) => sockets.push((served, socket)),
             Err(refusal) => refusals.push(refusal.to_string()),
         }
     }
-    let http_socket = bind("metrics", metrics, settings::METRICS_SETTING, 128, Buffers::default());
+    let http_socket = bind("metrics", metrics, settings::METRICS_SETTING, None);
     // Report all port conflicts together: a second broker on the same machine has to change every port.
     refusals.extend(http_socket.as_ref().err().map(ToString::to_string));
     ensure!(refusals.is_empty(), "{}", refusals.join("\n"));
     Ok((sockets, http_socket?))
-}
-
-/// Starts accepting on listeners that share a limit on connections.
-fn accept_all(
-    shell: &Arc<Shell>,
-    sockets: Sockets,
-    connection_set: &Arc<ConnectionSet>,
-    tasks: &mut JoinSet<()>,
-) -> Result<()> {
-    let limits = Limits::of(&shell.node.config());
-    for (served, socket) in sockets {
-        let address = socket.local_addr().context("read a listener's address")?;
-        tracing::info!(listener = %served.listener.name, %address, "listening");
-        tasks.spawn(accept(Arc::clone(shell), socket, served, limits, Arc::clone(connection_set)));
-    }
-    Ok(())
 }
 
 fn open_store(config: &TieredConfig) -> Arc<Monitored> {

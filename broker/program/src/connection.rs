@@ -98,7 +98,7 @@ pub(crate) fn refused(shell: &Shell, peer: SocketAddr, listener: &str, reason: &
 }
 
 /// Why a connection ends: a reason to log, or `None` if the peer disconnected or was idle.
-type End = Option<String>;
+pub(crate) type End = Option<String>;
 
 /// Serves requests until the connection ends.
 async fn requests<'a>(

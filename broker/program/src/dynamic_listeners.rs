@@ -16,10 +16,8 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::boot::Sockets;
-use crate::connection::Limits;
 use crate::connection_set::ConnectionSet;
-use crate::listener::{Buffers, Served, accept, bind, resolve_blocking};
+use crate::listener::{Bound, Served, begin_accepting, bind, resolve_blocking};
 use crate::security::Security;
 use crate::settings::LISTENERS_SETTING;
 use crate::shell::Shell;
@@ -49,27 +47,26 @@ struct Open {
 }
 
 impl DynamicListeners {
-    pub(crate) fn new(
+    /// Takes over the sockets that were bound for the static configuration. Closes those of listeners that were removed
+    /// dynamically.
+    pub(crate) fn take_over(
         shell: Arc<Shell>,
         stores: Stores,
         connection_set: Arc<ConnectionSet>,
-        shown: watch::Sender<Vec<Arc<Served>>>,
+        (sockets, shown): (Vec<Bound>, watch::Sender<Vec<Arc<Served>>>),
+        file: &BrokerConfig,
     ) -> DynamicListeners {
-        DynamicListeners { shell, stores, connection_set, shown, open: Vec::new(), faults: BTreeMap::new() }
-    }
-
-    /// Takes over the sockets that were bound for the static configuration. Closes those of listeners that were removed
-    /// dynamically.
-    pub(crate) fn take_over(mut self, file: &BrokerConfig, sockets: Sockets) -> DynamicListeners {
-        let config = self.shell.node.config();
+        let config = shell.node.config();
+        let mut this =
+            DynamicListeners { shell, stores, connection_set, shown, open: Vec::new(), faults: BTreeMap::new() };
         for (served, socket) in sockets {
             let of_file = file.listeners.all.iter().find(|listener| listener.endpoint.name == served.listener.name);
             match of_file.filter(|listener| config.listeners.all.contains(listener)) {
-                Some(listener) => self.begin_accepting(listener.clone(), served, socket),
-                None => self.forget(&served),
+                Some(listener) => this.serve(listener, served, socket),
+                None => this.forget(&served),
             }
         }
-        self
+        this
     }
 
     /// Applies each configuration change, until the task is dropped.
@@ -117,10 +114,10 @@ impl DynamicListeners {
             }
             let (config, stores, added) = (Arc::clone(config), self.stores.clone(), listener.clone());
             let opening = tokio::task::spawn_blocking(move || open(&config, &stores, &added));
-            match opening.await.context("open a listener").and_then(|opened| opened) {
+            match opening.await.context("open a listener").flatten() {
                 Ok((served, socket)) => {
                     self.shown.send_modify(|shown| shown.push(Arc::clone(&served)));
-                    self.begin_accepting(listener.clone(), served, socket);
+                    self.serve(listener, served, socket);
                 }
                 Err(error) => {
                     self.stores.remove(name);
@@ -134,19 +131,10 @@ impl DynamicListeners {
         }
     }
 
-    fn begin_accepting(&mut self, listener: Listener, served: Arc<Served>, socket: TcpListener) {
-        if let Ok(address) = socket.local_addr() {
-            tracing::info!(listener = %served.listener.name, %address, "listening");
-        }
-        let (limits, mut accepting) = (Limits::of(&self.shell.node.config()), JoinSet::new());
-        accepting.spawn(accept(
-            Arc::clone(&self.shell),
-            socket,
-            Arc::clone(&served),
-            limits,
-            Arc::clone(&self.connection_set),
-        ));
-        self.open.push(Open { listener, served, accepting });
+    fn serve(&mut self, listener: &Listener, served: Arc<Served>, socket: TcpListener) {
+        let mut accepting = JoinSet::new();
+        begin_accepting(&self.shell, (Arc::clone(&served), socket), &self.connection_set, &mut accepting);
+        self.open.push(Open { listener: listener.clone(), served, accepting });
     }
 }
 
@@ -155,12 +143,11 @@ impl DynamicListeners {
 /// # Errors
 /// If the address cannot be resolved, is in use, or is not local.
 pub(crate) fn bind_added(config: &BrokerConfig, endpoint: &Endpoint) -> Result<TcpListener> {
-    let network = &config.network;
-    bind(&endpoint.name, resolve_blocking(endpoint)?, LISTENERS_SETTING, network.listen_backlog, Buffers::of(network))
+    bind(&endpoint.name, resolve_blocking(endpoint)?, LISTENERS_SETTING, Some(&config.network))
 }
 
 /// Binds a listener and reads its stores.
-fn open(config: &BrokerConfig, stores: &Stores, listener: &Listener) -> Result<(Arc<Served>, TcpListener)> {
+fn open(config: &BrokerConfig, stores: &Stores, listener: &Listener) -> Result<Bound> {
     let (name, socket) = (&listener.endpoint.name, bind_added(config, &listener.endpoint)?);
     if let Some(tls) = config.tls.get(name) {
         stores.add(name, tls)?;

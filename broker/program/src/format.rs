@@ -26,14 +26,11 @@ pub fn run(options: &Format) -> Result<Vec<String>> {
     if cluster_id.trim().is_empty() {
         bail!("the cluster id is empty: `ottla-broker random-uuid` makes one");
     }
-    let mut features = options
-        .feature
-        .iter()
-        .map(|(name, level)| {
-            let level = level.parse().map_err(|_| anyhow!("the level `{level}` of feature {name} is not a number"))?;
-            Ok((name.clone(), level))
-        })
-        .collect::<Result<Vec<(String, i16)>>>()?;
+    let mut features = Vec::new();
+    for (name, level) in &options.feature {
+        let level = level.parse().map_err(|_| anyhow!("the level `{level}` of feature {name} is not a number"))?;
+        features.push((name.clone(), level));
+    }
     if features.iter().any(|(name, _)| name == METADATA_VERSION) {
         bail!("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.");
     }
@@ -55,9 +52,8 @@ pub fn run(options: &Format) -> Result<Vec<String>> {
         users: users.collect::<Result<_>>()?,
         ignore_formatted: options.ignore_formatted,
     };
-    let clocks = Clocks::start();
     let files: Arc<dyn Files> = Arc::new(Disk::new(64));
-    let formatted = ottla_node::format(&files, &config, &format, seed()?, clocks.now())?;
+    let formatted = ottla_node::format(&files, &config, &format, seed()?, Clocks::start().now())?;
     if formatted.is_empty() {
         return Ok(vec!["All of the log directories are already formatted.".to_owned()]);
     }

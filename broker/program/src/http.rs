@@ -160,7 +160,10 @@ async fn respond(method: Method, uri: Uri, cache: Arc<QueryCache>) -> Response {
     }
     let names = if uri.query() == Some("names=default") { Names::Default } else { Names::Configured };
     match uri.path() {
-        "/healthz" => answer(health(cache.process_state().await.0)),
+        "/healthz" => match cache.process_state().await.0 {
+            ProcessState::Ready | ProcessState::Busy(_) => answer(Ok(())),
+            ProcessState::Failed(why) => answer(Err(why)),
+        },
         "/readyz" => {
             let (process_state, age) = cache.process_state().await;
             answer(readiness(process_state, age))
@@ -170,14 +173,6 @@ async fn respond(method: Method, uri: Uri, cache: Arc<QueryCache>) -> Response {
             None => answer(Err("the node did not report its metrics in time; it may be waiting for a disk".to_owned())),
         },
         _ => line(StatusCode::NOT_FOUND, "not found; try /healthz, /readyz or /metrics"),
-    }
-}
-
-/// Succeeds unless the process should be restarted.
-fn health(process_state: ProcessState) -> Result<(), String> {
-    match process_state {
-        ProcessState::Ready | ProcessState::Busy(_) => Ok(()),
-        ProcessState::Failed(why) => Err(why),
     }
 }
 

@@ -47,7 +47,6 @@ mod placeholder;
 mod preflight;
 pub mod program;
 mod providers;
-mod rack;
 mod random;
 mod request_trace;
 mod reserve;

@@ -18,6 +18,7 @@ use ottla_config::{BrokerConfig, Endpoint};
 use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpSocket, TcpStream, lookup_host};
 use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
 
 use crate::connection::{Limits, refused, serve};
 use crate::connection_rate::RateLimits;
@@ -36,6 +37,8 @@ const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// How long connections queue for a starting broker. Most starts take far less, and clients wait 30 seconds by default.
 const QUEUE_TIME_MAX: Duration = Duration::from_secs(10);
+/// The connections that may queue for a socket that `socket.listen.backlog.size` does not apply to.
+const OTHER_BACKLOG: u32 = 128;
 /// The pause after a failed `accept`. The process is most likely out of file descriptors, so a retry would spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -52,6 +55,9 @@ pub(crate) struct Served {
     pub(crate) is_removed: AtomicBool,
     login_memory: LoginMemory,
 }
+
+/// A listener with its socket.
+pub(crate) type Bound = (Arc<Served>, TcpListener);
 
 impl Served {
     pub(crate) fn new(listener: Listener, security: Security) -> Arc<Served> {
@@ -104,11 +110,8 @@ fn admission(config: &BrokerConfig, listener: &str, address: Option<IpAddr>) -> 
 
 /// Returns a listener's own `max.connections`.
 pub(crate) fn connections_max_of(network: &NetworkConfig, listener: &str) -> Option<usize> {
-    network
-        .connections_max_of
-        .iter()
-        .find(|(name, _)| name.eq_ignore_ascii_case(listener))
-        .map(|(_, max)| *max as usize)
+    let own = network.connections_max_of.iter().find(|(name, _)| name.eq_ignore_ascii_case(listener));
+    own.map(|(_, max)| *max as usize)
 }
 
 /// Returns the memory for a listener's unfinished logins. It comes out of the part of the limit that has no budget.
@@ -127,19 +130,6 @@ fn of_address_max(network: &NetworkConfig, address: IpAddr) -> usize {
 
 fn is_host(host: &str, address: IpAddr) -> bool {
     host.parse::<IpAddr>().is_ok_and(|host| host == address) || (host == "localhost" && address.is_loopback())
-}
-
-/// `socket.send.buffer.bytes` and `socket.receive.buffer.bytes`. Connections inherit them from the listening socket.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Buffers {
-    pub(crate) send: Option<u32>,
-    pub(crate) receive: Option<u32>,
-}
-
-impl Buffers {
-    pub(crate) fn of(network: &NetworkConfig) -> Buffers {
-        Buffers { send: network.send_buffer_bytes, receive: network.receive_buffer_bytes }
-    }
 }
 
 /// Returns the address that a listener binds. Only a host name needs a blocking thread; an empty host or an IP address
@@ -171,7 +161,8 @@ fn first_address(
     found.next().with_context(|| format!("{host} of listener {name} has no address"))
 }
 
-/// Binds a listener's socket. The port can be reused immediately after a shutdown.
+/// Binds a listener's socket, with the backlog and the buffers of `network`. Connections inherit those buffers. The port
+/// can be reused immediately after a shutdown.
 ///
 /// # Errors
 /// If the address is in use or not local. The message names the `setting` that changes it.
@@ -179,8 +170,7 @@ pub(crate) fn bind(
     name: &str,
     address: SocketAddr,
     setting: &str,
-    backlog: u32,
-    buffers: Buffers,
+    network: Option<&NetworkConfig>,
 ) -> Result<TcpListener> {
     let bound = socket_for(address).and_then(|(socket, address)| {
         socket.set_reuseaddr(true)?;
@@ -188,14 +178,14 @@ pub(crate) fn bind(
         socket.set_keepalive(true)?;
         sockopt::set_tcp_keepidle(&socket, KEEPALIVE_IDLE)?;
         sockopt::set_tcp_keepintvl(&socket, KEEPALIVE_INTERVAL)?;
-        if let Some(bytes) = buffers.send {
+        if let Some(bytes) = network.and_then(|network| network.send_buffer_bytes) {
             socket.set_send_buffer_size(bytes)?;
         }
-        if let Some(bytes) = buffers.receive {
+        if let Some(bytes) = network.and_then(|network| network.receive_buffer_bytes) {
             socket.set_recv_buffer_size(bytes)?;
         }
         socket.bind(address)?;
-        socket.listen(backlog)
+        socket.listen(network.map_or(OTHER_BACKLOG, |network| network.listen_backlog))
     });
     bound.map_err(|error| match error.kind() {
         ErrorKind::AddrInUse => anyhow!(
@@ -230,7 +220,7 @@ async fn next_connection(socket: &TcpListener) -> std::io::Result<(TcpStream, So
 /// bootstrap address instead of waiting for a timeout.
 ///
 /// Listening later would refuse them too, but only a listening socket keeps other processes from binding its port.
-pub(crate) async fn reject_during_slow_start(sockets: &[(Arc<Served>, TcpListener)]) -> Infallible {
+pub(crate) async fn reject_during_slow_start(sockets: &[Bound]) -> Infallible {
     tokio::time::sleep(QUEUE_TIME_MAX).await;
     loop {
         let accepted = poll_fn(|context| {
@@ -243,15 +233,22 @@ pub(crate) async fn reject_during_slow_start(sockets: &[(Arc<Served>, TcpListene
     }
 }
 
-/// Accepts connections until the task is dropped. As in Kafka, the controller's listener has its own `connection_set`, so that
-/// clients cannot block access to the controller.
-pub(crate) async fn accept(
-    shell: Arc<Shell>,
-    socket: TcpListener,
-    served: Arc<Served>,
-    limits: Limits,
-    connection_set: Arc<ConnectionSet>,
+/// Adds the task that accepts a listener's connections. As in Kafka, the controller's listener has its own
+/// `connection_set`, so that clients cannot block access to the controller.
+pub(crate) fn begin_accepting(
+    shell: &Arc<Shell>,
+    (served, socket): Bound,
+    connection_set: &Arc<ConnectionSet>,
+    tasks: &mut JoinSet<()>,
 ) {
+    if let Ok(address) = socket.local_addr() {
+        tracing::info!(listener = %served.listener.name, %address, "listening");
+    }
+    let limits = Limits::of(&shell.node.config());
+    tasks.spawn(accept(Arc::clone(shell), (served, socket), limits, Arc::clone(connection_set)));
+}
+
+async fn accept(shell: Arc<Shell>, (served, socket): Bound, limits: Limits, connection_set: Arc<ConnectionSet>) {
     let name = &served.listener.name;
     let throttled = Arc::new(Semaphore::new(THROTTLED_MAX));
     loop {
@@ -332,13 +329,13 @@ async fn connection(
             let login = pin!(served.security.admit(&shell, socket, address, &served.listener));
             shell.scheduler.run(|| is_client.then(Caller::default), login).await
         } => admitted,
-        Ok(()) = revoked => Err("the memory for unfinished logins is used up, and this one was the oldest".to_owned()),
+        Ok(()) = revoked => Err(Some("the memory for unfinished logins is used up, and this one was the oldest".into())),
         () = activity.evicted.notified() => {
-            Err(unless_removed("a limit on connections is reached, and this one had not authenticated yet").to_owned())
+            Err(Some(unless_removed("a limit on connections is reached, and this one had not authenticated yet").into()))
         }
     };
     match admitted {
-        Ok(Some(Admitted { mut stream, peer, session })) => {
+        Ok(Admitted { mut stream, peer, session }) => {
             counted.on_authenticated();
             stream.on_authenticated();
             tokio::select! {
@@ -360,8 +357,8 @@ async fn connection(
             shell.apis.on_closed(&peer);
             stream.close().await;
         }
-        Ok(None) => {}
-        Err(reason) => refused(&shell, address, &served.listener.name, &reason),
+        Err(None) => {}
+        Err(Some(reason)) => refused(&shell, address, &served.listener.name, &reason),
     }
     served.connections.fetch_sub(1, Ordering::Relaxed);
     drop(counted);
@@ -378,7 +375,7 @@ mod tests {
     use crate::tls::Stores;
 
     fn listen_on(address: &str) -> TcpListener {
-        bind("A", address.parse().unwrap(), "", 8, Buffers::default()).unwrap()
+        bind("A", address.parse().unwrap(), "", None).unwrap()
     }
 
     #[tokio::test]

@@ -10,12 +10,10 @@ use anyhow::{Context, Result};
 use ottla_api::Loggers;
 pub(crate) use ottla_config::log_levels::AUDIT;
 use ottla_config::log_levels::{Level, LogLevels, REQUESTS, ROOT};
-use ottla_config::ottla::{self, OttlaConfig};
+use ottla_config::ottla::{LogFormat, OttlaConfig};
 use ottla_logging::{Log, Scopes};
 use parking_lot::Mutex;
 use tokio::sync::watch;
-
-use crate::options::LogFormat;
 
 /// The names of our loggers, and Kafka's names for the audit log and the request log. Other names are rejected, as Kafka
 /// rejects unknown loggers.
@@ -48,10 +46,6 @@ struct State {
 pub fn start(levels: &str, format: LogFormat) -> Result<Levels> {
     let given: LogLevels = levels.parse().with_context(|| format!("read the log levels `{levels}`"))?;
     let of_option = LogLevels([(ROOT.to_owned(), Level::Error)].into()).with(&given);
-    let format = match format {
-        LogFormat::Text => ottla::LogFormat::Text,
-        LogFormat::Json => ottla::LogFormat::Json,
-    };
     let log = Log::start(std::io::stderr, &completed(&of_option), format, Scopes::Unused)?;
     let state = State { of_file: LogLevels::default(), current: of_option.clone() };
     Ok(Levels { log, of_option, state: Arc::new(Mutex::new(state)) })

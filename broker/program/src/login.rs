@@ -13,7 +13,7 @@ use ottla_api::{Peer, PendingLogin, Reply, Session, Step};
 use ottla_oauth::{Identity, Rejection};
 use rustix::net::RecvFlags;
 
-use crate::connection::{Limits, unsent, why};
+use crate::connection::{End, Limits, unsent, why};
 use crate::frames::{Frame, Frames};
 use crate::memory::Caller;
 use crate::random::random_bytes;
@@ -35,20 +35,19 @@ pub(crate) struct Client<'a> {
     pub(crate) peer: &'a Peer,
 }
 
-/// How a login ends.
-enum Outcome {
-    In(Session),
+/// Why a login does not succeed.
+enum Failure {
     /// The client disconnected, or is disconnected for this reason.
-    Gone(Option<String>),
+    Gone(End),
     /// The login failed. The client gets this response after a delay.
     Refused(Option<Reply>, String),
 }
 
-/// Authenticates the client of a new connection. Returns `None` if the client disconnects first.
+/// Authenticates the client of a new connection.
 ///
 /// # Errors
-/// The reason why the client is rejected.
-pub(crate) async fn log_in(shell: &Shell, stream: &mut Stream, peer: &Peer) -> Result<Option<Session>, String> {
+/// The reason why the client is rejected, or `None` if it disconnects first.
+pub(crate) async fn log_in(shell: &Shell, stream: &mut Stream, peer: &Peer) -> Result<Session, End> {
     let config = shell.node.config();
     let receive_bytes_max = config.sasl.get(&peer.listener.name).map_or(0, |sasl| sasl.receive_bytes_max);
     let frame_bytes_max = receive_bytes_max.min(config.network.request_bytes_max) as usize;
@@ -56,12 +55,7 @@ pub(crate) async fn log_in(shell: &Shell, stream: &mut Stream, peer: &Peer) -> R
     // The login's own deadline expires before this idle timeout.
     let limits = Limits { frame_bytes_max, frame_key: "sasl.server.max.receive.size", idle_max: 2 * LOGIN_MAX };
     let mut frames = Frames::new(Arc::clone(&shell.memory.logins), Caller::default(), frame_bytes_max, limits.idle_max);
-    let mut client = Client { shell, stream, frames: &mut frames, limits, peer };
-    match client.finish(PendingLogin::default(), None).await {
-        Ok(session) => Ok(Some(session)),
-        Err(None) => Ok(None),
-        Err(Some(why)) => Err(why),
-    }
+    Client { shell, stream, frames: &mut frames, limits, peer }.finish(PendingLogin::default(), None).await
 }
 
 impl Client<'_> {
@@ -70,7 +64,7 @@ impl Client<'_> {
     ///
     /// # Errors
     /// If the connection must be closed. Holds the reason, unless the client disconnected.
-    pub(crate) async fn keep(&mut self, session: &mut Session, frame: Frame) -> Result<Option<Frame>, Option<String>> {
+    pub(crate) async fn keep(&mut self, session: &mut Session, frame: Frame) -> Result<Option<Frame>, End> {
         let now = self.shell.clocks.now().instant;
         if let Some(login) = session.renewal(now, self.frames.bytes(&frame)) {
             // Boxed, so that connections do not reserve memory for a renewal.
@@ -85,17 +79,17 @@ impl Client<'_> {
     }
 
     /// Runs a login to completion. `first` is the frame that started a re-authentication.
-    async fn finish(&mut self, login: PendingLogin, first: Option<Frame>) -> Result<Session, Option<String>> {
+    async fn finish(&mut self, login: PendingLogin, first: Option<Frame>) -> Result<Session, End> {
         let shell = self.shell;
         let outcome = tokio::time::timeout(LOGIN_MAX, self.exchange(login, first)).await;
-        let late = |_| Outcome::Gone(Some("the client did not log in within 10 seconds".to_owned()));
+        let late = |_| Err(Failure::Gone(Some("the client did not log in within 10 seconds".to_owned())));
         match outcome.unwrap_or_else(late) {
-            Outcome::In(session) => {
+            Ok(session) => {
                 shell.traffic.logins.fetch_add(1, Ordering::Relaxed);
                 Ok(session)
             }
-            Outcome::Gone(why) => Err(why),
-            Outcome::Refused(answer, why) => {
+            Err(Failure::Gone(why)) => Err(why),
+            Err(Failure::Refused(answer, why)) => {
                 shell.traffic.failed_logins.fetch_add(1, Ordering::Relaxed);
                 let delay = shell.node.config().network.failed_authentication_delay;
                 tokio::time::sleep(delay).await;
@@ -108,27 +102,23 @@ impl Client<'_> {
         }
     }
 
-    async fn exchange(&mut self, mut login: PendingLogin, mut first: Option<Frame>) -> Outcome {
+    async fn exchange(&mut self, mut login: PendingLogin, mut first: Option<Frame>) -> Result<Session, Failure> {
         let is_renewal = first.is_some();
         loop {
             let frame = match first.take() {
-                Some(frame) => frame,
-                None => match self.frames.next(self.stream).await {
-                    Ok(frame) => frame,
-                    Err(ended) => return Outcome::Gone(why(&ended, self.limits, self.stream.form())),
-                },
+                Some(frame) => Ok(frame),
+                None => self.frames.next(self.stream).await,
             };
-            let step = match take_on(self.shell, self.peer, &mut login, self.frames.bytes(&frame)) {
-                Ok(step) => step,
-                Err(error) => return Outcome::Gone(Some(format!("{error:#}"))),
-            };
+            let frame = frame.map_err(|ended| Failure::Gone(why(&ended, self.limits, self.stream.form())))?;
+            let step = take_on(self.shell, self.peer, &mut login, self.frames.bytes(&frame));
+            let step = step.map_err(|error| Failure::Gone(Some(format!("{error:#}"))))?;
             let (answer, session) = match step {
                 Step::Validate(credentials) => {
                     match validate(self.shell, self.peer, &credentials).await {
                         Ok(owner) => login.on_validated(Ok(owner)),
                         Err(Rejection::Invalid(why)) => login.on_validated(Err(why)),
                         // Clients retry after a disconnect, and give up after a failed login.
-                        Err(Rejection::Unavailable(why)) => return Outcome::Refused(None, why),
+                        Err(Rejection::Unavailable(why)) => return Err(Failure::Refused(None, why)),
                     }
                     first = Some(frame);
                     continue;
@@ -140,18 +130,16 @@ impl Client<'_> {
                 }
                 Step::Next(answer) => (answer, None),
                 Step::Done(answer, session) => (answer, Some(session)),
-                Step::Refused(answer, why) => return Outcome::Refused(answer, why),
+                Step::Refused(answer, why) => return Err(Failure::Refused(answer, why)),
             };
             self.frames.done(frame);
             // A request sent before the login completed must not be handled as authenticated.
             if !is_renewal && has_sent_more(self.stream, self.frames) {
-                return Outcome::Gone(Some("the client sent its next request before it was logged in".to_owned()));
+                return Err(Failure::Gone(Some("the client sent its next request before it was logged in".to_owned())));
             }
-            if let Err(error) = send(self.stream, &self.shell.disks, answer).await {
-                return Outcome::Gone(unsent(&error));
-            }
+            send(self.stream, &self.shell.disks, answer).await.map_err(|error| Failure::Gone(unsent(&error)))?;
             if let Some(session) = session {
-                return Outcome::In(session);
+                return Ok(session);
             }
         }
     }
@@ -159,12 +147,8 @@ impl Client<'_> {
 
 async fn validate(shell: &Shell, peer: &Peer, credentials: &Unvalidated) -> Result<Validated, Rejection> {
     let Unvalidated { mechanism, user, secret } = credentials;
-    let validating = shell.services.authenticate(
-        &peer.listener.name,
-        *mechanism,
-        (user.as_deref(), secret),
-        shell.clocks.now().wall,
-    );
+    let now = shell.clocks.now().wall;
+    let validating = shell.services.authenticate(&peer.listener.name, *mechanism, (user.as_deref(), secret), now);
     // Boxed, so that other logins do not reserve memory for an HTTP call.
     let Identity { user, expires, token } = Box::pin(validating).await?;
     Ok(Validated { user, expires, token: shell.services.needs_tokens().then_some(token) })

@@ -72,14 +72,8 @@ impl Exposition {
         config_file: Option<&Path>,
         is_broker: bool,
     ) -> Exposition {
-        let lag = Lag::new(settings.clone());
-        Exposition {
-            runtime,
-            lag,
-            is_broker,
-            page: Mutex::new(SpelledPage::new(settings, config_file)),
-            open: OnceLock::new(),
-        }
+        let page = Mutex::new(SpelledPage::new(settings.clone(), config_file));
+        Exposition { runtime, lag: Lag::new(settings), is_broker, page, open: OnceLock::new() }
     }
 
     /// Starts reporting on the node and its listeners.

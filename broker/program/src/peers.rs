@@ -16,7 +16,6 @@ use ottla_sasl::{LoginError, Next, PendingLogin};
 use ottla_vocabulary::Login;
 use ottla_waiting::BoxFuture;
 use ottla_wire::exchange::Exchange;
-use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, ReadBuf};
 use tokio::sync::watch;
@@ -59,15 +58,13 @@ impl TcpNetwork {
         protocol.with_context(|| format!("listener.security.protocol.map has no entry for listener {listener}"))
     }
 
-    /// Returns the TLS configuration for connections to a listener.
-    fn tls(&self, listener: &str) -> Result<Arc<ClientConfig>> {
-        let client = self.stores.of(listener).and_then(|tls| tls.in_force().client.clone());
-        client.with_context(|| format!("there are no certificates for listener {listener}"))
-    }
-
     /// Connects without logging in.
     pub(crate) async fn open(&self, to: &Address) -> Result<Stream> {
-        let tls = self.protocol(&to.listener)?.uses_tls().then(|| self.tls(&to.listener)).transpose()?;
+        let mut tls = None;
+        if self.protocol(&to.listener)?.uses_tls() {
+            let client = self.stores.of(&to.listener).and_then(|tls| tls.in_force().client.clone());
+            tls = Some(client.with_context(|| format!("there are no certificates for listener {}", to.listener))?);
+        }
         let config = Arc::clone(&self.config.borrow());
         let socket = self.dialer.dial(to, config.network.connect_timeout, config.network.connect_timeout_max).await?;
         // Each request waits for the previous response, so delaying small packets gains nothing.

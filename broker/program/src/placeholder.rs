@@ -8,7 +8,7 @@ use ottla_probes::line;
 use tokio::net::TcpListener;
 
 use crate::options::Serve;
-use crate::{host, http, rack, settings};
+use crate::{host, http, settings};
 
 /// The name and the contents of the trial object.
 const TRIAL: &str = "trial";
@@ -16,7 +16,7 @@ const TRIAL: &str = "trial";
 /// Tries the store, and then serves the probes until the process is killed.
 pub(crate) async fn run(options: &Serve) -> Result<()> {
     // A broker that never learns its rack or address would hang after the point of no return.
-    let options = &host::settle(&rack::settle(options).await?).await?;
+    let options = &host::settle(options).await?;
     let (config, _) = settings::load(options)?;
     let store = &config.tiered.as_ref().context("--placeholder needs a broker with tiered storage")?.store;
     let folder = format!("{}ottla-trial-{}", store.key_prefix, config.node_id);

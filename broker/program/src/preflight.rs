@@ -40,27 +40,21 @@ impl Preflight for Trials {
         if current.tls == changed.tls && current.sasl == changed.sasl && current.listeners == changed.listeners {
             return Box::pin(ready(Ok(())));
         }
-        let trial = in_turn(Arc::clone(&self.turn), self.stores.clone(), current, changed);
+        let (turn, stores) = (Arc::clone(&self.turn), self.stores.clone());
+        let trial = async move {
+            let turn = turn.acquire_owned().await?;
+            let trial = tokio::task::spawn_blocking(move || {
+                let _turn = turn;
+                try_out(&stores, &current, &changed)
+            });
+            trial.await?
+        };
         Box::pin(async move {
             let tried = tokio::time::timeout(TRIAL_MAX, trial).await;
             let tried = tried.context("the files or hosts that the new settings name did not respond");
-            tried.and_then(|tried| tried).map_err(|error| format!("{error:#}"))
+            tried.flatten().map_err(|error| format!("{error:#}"))
         })
     }
-}
-
-async fn in_turn(
-    turn: Arc<Semaphore>,
-    stores: Stores,
-    current: Arc<BrokerConfig>,
-    changed: BrokerConfig,
-) -> Result<()> {
-    let turn = turn.acquire_owned().await?;
-    let trial = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        try_out(&stores, &current, &changed)
-    });
-    trial.await?
 }
 
 fn try_out(stores: &Stores, current: &BrokerConfig, changed: &BrokerConfig) -> Result<()> {

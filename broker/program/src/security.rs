@@ -18,6 +18,7 @@ use tokio_rustls::{TlsAcceptor, TlsStream};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
 
+use crate::connection::End;
 use crate::host;
 use crate::login::log_in;
 use crate::shell::Shell;
@@ -67,40 +68,36 @@ impl Security {
         Ok(Security { tls: Some((tls, Turns::new(processors()))), has_logins })
     }
 
-    /// Authenticates the peer of a new connection. Returns `None` if the peer closes it first.
+    /// Authenticates the peer of a new connection.
     ///
     /// # Errors
-    /// The reason why the peer is rejected.
+    /// The reason why the peer is rejected, or `None` if it closes the connection first.
     pub(crate) async fn admit(
         &self,
         shell: &Shell,
         stream: Socket,
         address: SocketAddr,
         listener: &Arc<ottla_api::Listener>,
-    ) -> Result<Option<Admitted>, String> {
-        let Some((mut stream, principal)) = self.secure(stream).await? else { return Ok(None) };
+    ) -> Result<Admitted, End> {
+        let (mut stream, principal) = self.secure(stream).await?.ok_or(None)?;
         let mut peer = Peer::new(principal, address, Arc::clone(listener));
         peer.node_ids = node_ids(&stream)?;
-        if !self.has_logins {
-            check_unreserved(shell, &peer)?;
-            shell.apis.on_login(shell.clocks.now(), &peer, None);
-            return Ok(Some(Admitted { stream, peer, session: None }));
+        let mut session = None;
+        if self.has_logins {
+            // Boxed, so that connections do not reserve memory for a login.
+            let begun = match Box::pin(log_in(shell, &mut stream, &peer)).await {
+                Ok(begun) => session.insert(begun),
+                Err(None) => return Err(None),
+                Err(why) => {
+                    stream.close().await;
+                    return Err(why);
+                }
+            };
+            (peer.principal, peer.proof) = (begun.principal().clone(), begun.proof());
         }
-        // Boxed, so that connections do not reserve memory for a login.
-        match Box::pin(log_in(shell, &mut stream, &peer)).await {
-            Ok(Some(session)) => {
-                peer.principal = session.principal().clone();
-                peer.proof = session.proof();
-                check_unreserved(shell, &peer)?;
-                shell.apis.on_login(shell.clocks.now(), &peer, Some(session.mechanism()));
-                Ok(Some(Admitted { stream, peer, session: Some(session) }))
-            }
-            Ok(None) => Ok(None),
-            Err(why) => {
-                stream.close().await;
-                Err(why)
-            }
-        }
+        check_unreserved(shell, &peer)?;
+        shell.apis.on_login(shell.clocks.now(), &peer, session.as_ref().map(Session::mechanism));
+        Ok(Admitted { stream, peer, session })
     }
 
     /// Performs the TLS handshake, if the listener uses TLS. Returns the stream and the principal of the client's

@@ -201,10 +201,8 @@ fn is_cached(splice: &Splice, position: u64, length: usize) -> io::Result<bool> 
 
 fn short(splice: &Splice) -> io::Error {
     let Splice { position, length, .. } = splice;
-    io::Error::new(
-        io::ErrorKind::UnexpectedEof,
-        format!("a file ended within the {length} bytes at {position} to be sent"),
-    )
+    let message = format!("a file ended within the {length} bytes at {position} to be sent");
+    io::Error::new(io::ErrorKind::UnexpectedEof, message)
 }
 
 async fn send_bytes(stream: &TcpStream, mut bytes: &[u8], flags: SendFlags) -> io::Result<()> {

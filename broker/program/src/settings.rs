@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail};
 use ottla_api::ListenerRole;
+use ottla_config::ottla::LogFormat;
 use ottla_config::{BrokerConfig, Endpoint, HostPort, Properties, Warnings};
 
 use crate::environment::Environment;
 use crate::listener::resolve;
-use crate::options::{LogFormat, Serve};
+use crate::options::{self, Serve};
 use crate::{container, jaas_file, providers};
 
 /// The default address for health and metrics.
@@ -68,7 +69,7 @@ pub(crate) fn uses_variables(options: &Serve) -> bool {
 
 fn gather(options: &Serve, environment: &Environment, warnings: &mut Vec<String>) -> Result<Properties> {
     let variables = container::variables::of_settings(environment);
-    let mut properties = match &options.config {
+    let properties = match &options.config {
         Some(path) => read(path)?,
         None if options.dev => development(options),
         None if options.from_env || !variables.is_empty() => {
@@ -80,10 +81,7 @@ fn gather(options: &Serve, environment: &Environment, warnings: &mut Vec<String>
         let option = if options.dev { "--dev" } else { "--config" };
         warnings.push(format!("{}: no effect, because variables are not read with {option}", variables.join(", ")));
     }
-    for (key, value) in &options.overrides {
-        properties.set(key, value);
-    }
-    with_jaas_file(providers::resolve(&properties)?, jaas_file::named(environment), environment, warnings)
+    with_jaas_file(resolve_with(properties, &options.overrides)?, jaas_file::named(environment), environment, warnings)
 }
 
 /// Returns the unparsed settings of this process's variables.
@@ -99,13 +97,15 @@ fn from_variables(
     overrides: &[(String, String)],
     warnings: &mut Vec<String>,
 ) -> Result<Properties> {
-    let mut properties = container::read(environment, warnings)?;
-    for (key, value) in overrides {
-        properties.set(key, value);
-    }
-    let mut properties = providers::resolve(&properties)?;
+    let mut properties = resolve_with(container::read(environment, warnings)?, overrides)?;
     container::complete(environment, &mut properties, warnings)?;
     with_jaas_file(properties, container::jaas_path(environment), environment, warnings)
+}
+
+/// Applies the overrides, and resolves the placeholders.
+fn resolve_with(mut properties: Properties, overrides: &[(String, String)]) -> Result<Properties> {
+    overrides.iter().for_each(|(key, value)| properties.set(key, value));
+    providers::resolve(&properties)
 }
 
 /// Adds the login modules of a JAAS file. An unusable file does not stop a node whose settings are complete without it.
@@ -183,12 +183,10 @@ pub(crate) fn configure(properties: &Properties) -> Result<(BrokerConfig, Warnin
 /// # Errors
 /// As [`load`].
 pub fn log_format(options: &Serve) -> Result<LogFormat> {
-    if let Some(format) = options.log_format {
-        return Ok(format);
-    }
-    Ok(match load(options)?.0.ottla.log_format {
-        ottla_config::ottla::LogFormat::Text => LogFormat::Text,
-        ottla_config::ottla::LogFormat::Json => LogFormat::Json,
+    Ok(match options.log_format {
+        Some(options::LogFormat::Text) => LogFormat::Text,
+        Some(options::LogFormat::Json) => LogFormat::Json,
+        None => load(options)?.0.ottla.log_format,
     })
 }
 
@@ -217,22 +215,17 @@ pub fn listener_setting(options: &Serve, role: ListenerRole) -> &'static str {
 
 /// Returns the settings of a single combined node for development.
 fn development(options: &Serve) -> Properties {
-    let mut properties = Properties::new();
     let (listen, controller) = (options.listen, options.controller_listen);
-    for (key, value) in [
+    let own = [
         ("process.roles", "broker,controller".to_owned()),
         ("node.id", "1".to_owned()),
         ("listeners", format!("PLAINTEXT://{listen},CONTROLLER://{controller}")),
         ("controller.listener.names", "CONTROLLER".to_owned()),
         ("controller.quorum.bootstrap.servers", controller.to_string()),
         ("log.dirs", options.data_dir.display().to_string()),
-    ] {
-        properties.set(key, &value);
-    }
-    for (key, value) in ONE_REPLICA.into_iter().chain(QUICK_RESTART) {
-        properties.set(key, value);
-    }
-    properties
+    ];
+    let common = ONE_REPLICA.into_iter().chain(QUICK_RESTART).map(|(key, value)| (key, value.to_owned()));
+    own.into_iter().chain(common).collect()
 }
 
 fn machine_name() -> String {

@@ -53,11 +53,8 @@ pub(super) fn complete(
         set_default(properties, "sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
         let mechanism = properties.get("sasl.mechanism.controller.protocol").map(str::to_owned);
         if let Some((name, mechanism)) = declared::controller(properties).zip(mechanism) {
-            set_default(
-                properties,
-                &format!("listener.name.{}.sasl.enabled.mechanisms", name.to_lowercase()),
-                mechanism,
-            );
+            let key = format!("listener.name.{}.sasl.enabled.mechanisms", name.to_lowercase());
+            set_default(properties, &key, mechanism);
         }
         if super::jaas_path(environment).is_none() {
             add_bitnami_logins(environment, properties)?;

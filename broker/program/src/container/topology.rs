@@ -5,7 +5,7 @@
 
 use anyhow::{Result, bail};
 use ottla_config::layers::listener_key;
-use ottla_config::{Endpoint, Properties, SecurityProtocol, Voter};
+use ottla_config::{Endpoint, HostPort, Properties, SecurityProtocol, Voter};
 
 use super::set_default;
 use crate::declared::{self, CONTROLLER_NAMES, PROTOCOLS, endpoints, list};
@@ -72,7 +72,7 @@ pub(super) fn complete(properties: &mut Properties, is_bitnami: bool, warnings: 
     secure_controller(properties, &name, is_private);
     if is_alone && let (Some(id), Some(Endpoint { host, port, .. })) = (id, listener(properties)) {
         let host = if ["", "0.0.0.0", "::"].contains(&host.as_str()) { "localhost" } else { host.as_str() };
-        properties.set(VOTERS, format!("{id}@{}", address(host, port)));
+        properties.set(VOTERS, format!("{id}@{}", HostPort { host: host.to_owned(), port }));
     }
     // Only a quorum of nodes with both roles tells how many brokers there are.
     let has_three_brokers = is_broker && is_controller && 3 <= voters.len().max(list(properties, SERVERS).len());
@@ -196,8 +196,4 @@ fn secure_controller(properties: &mut Properties, listener: &str, is_private: bo
 fn append(properties: &mut Properties, key: &str, entry: &str) {
     let entries = [list(properties, key), vec![entry]].concat().join(",");
     properties.set(key, entries);
-}
-
-fn address(host: &str, port: u16) -> String {
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }

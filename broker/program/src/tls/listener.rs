@@ -77,14 +77,6 @@ impl Tls {
         Ok(Tls { listener: listener.to_owned(), in_force, refusal: Mutex::new(None) })
     }
 
-    /// Checks that other nodes can verify the certificate, if they connect to this listener.
-    ///
-    /// # Errors
-    /// If the certificate is of version 1.
-    pub(crate) fn check_verifiable(&self) -> Result<()> {
-        self.in_force().check_verifiable()
-    }
-
     /// Returns the snapshot for the next handshake.
     pub(crate) fn in_force(&self) -> Arc<ActiveTls> {
         Arc::clone(&self.in_force.lock())
@@ -109,14 +101,6 @@ impl Tls {
         *last = refusal;
     }
 
-    /// Checks that [`Tls::refresh`] would apply these settings.
-    ///
-    /// # Errors
-    /// The reason why it would keep the previous ones.
-    pub(crate) fn check(&self, tls: &TlsConfig) -> Result<()> {
-        self.changed(tls).map(drop)
-    }
-
     /// Checks that a new listener could use these settings.
     ///
     /// # Errors
@@ -125,7 +109,8 @@ impl Tls {
         ActiveTls::new(TlsInputs::read(tls)?)?.check_suites(host::is_pod())
     }
 
-    fn changed(&self, tls: &TlsConfig) -> Result<Option<ActiveTls>> {
+    /// Returns the snapshot that [`Tls::refresh`] would apply, if it differs, or else why it would keep the previous one.
+    pub(super) fn changed(&self, tls: &TlsConfig) -> Result<Option<ActiveTls>> {
         let made_of = TlsInputs::read(tls)?;
         let before = self.in_force();
         if before.made_of == made_of {
@@ -202,19 +187,9 @@ impl ActiveTls {
         };
         let certificate = identity.as_ref().and_then(|identity| identity.chain.first().cloned());
         let suite_mismatch = identity.as_ref().and_then(|identity| suite_mismatch(tls, &provider, identity));
-        let server = match identity {
-            Some(identity) => Some(server(tls, &provider, &identity, trusted.as_deref())?),
-            None => None,
-        };
-        Ok(ActiveTls {
-            server,
-            client,
-            principals: tls.principal_rules.clone(),
-            suite_mismatch,
-            certificate,
-            fingerprints,
-            made_of,
-        })
+        let server = identity.map(|identity| server(tls, &provider, &identity, trusted.as_deref())).transpose()?;
+        let principals = tls.principal_rules.clone();
+        Ok(ActiveTls { server, client, principals, suite_mismatch, certificate, fingerprints, made_of })
     }
 
     /// Refuses a key that fits none of the cipher suites. In a pod this is only logged: Secrets change independently of the
@@ -228,7 +203,8 @@ impl ActiveTls {
         Ok(())
     }
 
-    fn check_verifiable(&self) -> Result<()> {
+    /// Refuses a certificate of version 1 if other nodes connect to this listener, because they cannot verify it.
+    pub(super) fn check_verifiable(&self) -> Result<()> {
         let tls = &self.made_of.tls;
         ensure!(
             !tls.reaches_nodes || !self.certificate.as_ref().is_some_and(store::is_version_1),
@@ -367,7 +343,7 @@ fn unusable_error(error: &rustls::Error, tls: &TlsConfig) -> anyhow::Error {
 /// Checks that two brokers with these stores would accept each other, as Kafka does at startup.
 fn check_trust(identity: &Identity, authorities: &Arc<RootCertStore>, tls: &TlsConfig) -> Result<()> {
     let (own, issuers) = identity.chain.split_first().context("a key store has a certificate")?;
-    // `Tls::check_verifiable` has refused such a certificate, unless there are no other nodes.
+    // `ActiveTls::check_verifiable` has refused such a certificate, unless there are no other nodes.
     if store::is_version_1(own) {
         return Ok(());
     }

@@ -55,7 +55,8 @@ impl Stores {
         let (mut found, mut refusals) = (BTreeMap::new(), Vec::new());
         let is_alone = config.roles.broker && config.roles.controller && only_voter(config).is_ok();
         for (name, tls) in &config.tls {
-            let check = |loaded: Tls| if is_alone { Ok(loaded) } else { loaded.check_verifiable().map(|()| loaded) };
+            let check =
+                |loaded: Tls| if is_alone { Ok(loaded) } else { loaded.in_force().check_verifiable().map(|()| loaded) };
             match Tls::load(name, tls).and_then(check) {
                 Ok(loaded) => drop(found.insert(name.clone(), Arc::new(loaded))),
                 Err(error) => refusals.push(format!("listener {name}: {error:#}")),
@@ -91,7 +92,7 @@ impl Stores {
     /// The reason why a listener could not use its settings.
     pub(crate) fn check(&self, current: &BrokerConfig, changed: &BrokerConfig) -> Result<(), String> {
         for (name, tls) in changed.tls.iter().filter(|(name, tls)| current.tls.get(*name) != Some(tls)) {
-            let checked = self.of(name).map_or_else(|| Tls::check_new(tls), |loaded| loaded.check(tls));
+            let checked = self.of(name).map_or_else(|| Tls::check_new(tls), |loaded| loaded.changed(tls).map(drop));
             checked.map_err(|error| format!("listener {name} cannot use the new TLS settings: {error:#}"))?;
         }
         Ok(())

@@ -20,9 +20,10 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::Parser;
+use ottla_config::ottla::LogFormat;
 use ottla_server::boot::{Running, start};
 use ottla_server::logging::{self, Levels};
-use ottla_server::options::{LogFormat, Options, Serve};
+use ottla_server::options::{Options, Serve};
 use ottla_wire::create_acls_request::AclCreation;
 use ottla_wire::frame::request_frame;
 use ottla_wire::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
