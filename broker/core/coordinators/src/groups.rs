@@ -341,11 +341,11 @@ impl HostedShard {
     fn handle(&mut self, writer: &Writer<'_, Self>, request: Request, client: Option<Principal>, to: To<Answer>) {
         observe(&mut self.shard, writer);
         self.observe_lag(writer);
-        let need = self.ledger.is_limited().then(|| self.shard.need_of(&request)).flatten();
-        let claim = need.map(|(group, need)| Claim {
+        let priority = self.ledger.is_limited().then(|| self.shard.priority_of(&request)).flatten();
+        let claim = priority.map(|(group, priority)| Claim {
             group: group.clone(),
             client,
-            need,
+            priority,
             bytes: self.shard.growth_by_request(&request),
         });
         match self.reserve(writer, claim.as_ref().filter(|claim| 0 < claim.bytes), &[], false) {

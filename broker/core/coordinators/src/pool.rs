@@ -10,7 +10,7 @@ use ottla_config::memory::{LIMIT, PARTS, Part};
 use ottla_peers::ClusterView;
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Instant, Principal};
-use ottla_waiting::{Budget, Charge, Lease, LogLimit, Need, Usage};
+use ottla_waiting::{Budget, Charge, Lease, LogLimit, Priority, Usage};
 
 /// The number of shards that is assumed until the metadata shows their topic: Kafka's default.
 const SHARDS_DEFAULT: usize = 50;
@@ -63,21 +63,21 @@ impl Pool {
     }
 
     /// Raises a lease to at least `bytes` if its user may have that much, and returns whether it may.
-    pub fn grow(&self, lease: &mut Lease, bytes: usize, need: Need, now: Instant) -> bool {
+    pub fn grow(&self, lease: &mut Lease, bytes: usize, priority: Priority, now: Instant) -> bool {
         if bytes <= lease.bytes() {
             return true;
         }
         self.inherited.fetch_min(self.leased.bytes(), Ordering::Relaxed);
-        let is_allowed = lease.try_grow(bytes, need, |lease| self.free_bytes(lease));
+        let is_allowed = lease.try_grow(bytes, priority, |lease| self.free_bytes(lease));
         if !is_allowed {
             self.on_refused(lease.user(), now);
         }
         is_allowed
     }
 
-    /// Returns how many more bytes the user of a lease may have for a need.
-    pub fn room(&self, lease: &Lease, need: Need) -> usize {
-        need.room(lease.user_bytes(), self.free_bytes(lease)) as usize
+    /// Returns how many more bytes the user of a lease may have at this priority.
+    pub fn room(&self, lease: &Lease, priority: Priority) -> usize {
+        priority.room(lease.user_bytes(), self.free_bytes(lease)) as usize
     }
 
     /// Returns whether the node has a memory limit.

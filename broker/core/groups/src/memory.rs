@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_vocabulary::{GroupId, PartitionIndex, TopicName};
-use ottla_waiting::Need;
+use ottla_waiting::Priority;
 
 use crate::consumer::request::JOIN;
 use crate::events::LAST_REBALANCE_BYTES;
@@ -71,10 +71,10 @@ impl<To> Shard<To> {
             + self.streams.get(id).map_or(0, |group| group.bytes(id))
     }
 
-    /// Returns the group that a request can make grow, and why. Other requests must never be refused for lack of memory.
-    pub fn need_of<'r>(&self, request: &'r Request) -> Option<(&'r GroupId, Need)> {
+    /// Returns the group that a request can make grow, and its priority. Other requests must never be refused for lack of memory.
+    pub fn priority_of<'r>(&self, request: &'r Request) -> Option<(&'r GroupId, Priority)> {
         let (id, is_member) = match request {
-            Request::OffsetCommit(commit) => return Some((&commit.who.group, self.need_of_commit(commit))),
+            Request::OffsetCommit(commit) => return Some((&commit.who.group, self.priority_of_commit(commit))),
             Request::Join(join) => {
                 let is_pending = self.groups.get(&join.group).is_some_and(|one| one.pending.contains_key(&join.member));
                 (&join.group, !join.member.as_str().is_empty() && !is_pending)
@@ -91,16 +91,16 @@ impl<To> Shard<To> {
         };
         // The first member of an idle group is an application that has restarted.
         let is_resuming = self.fixed_bytes(id) == TYPED_BYTES && self.offsets.contains_key(id);
-        Some((id, self.need(id, is_member || is_resuming)))
+        Some((id, self.priority(id, is_member || is_resuming)))
     }
 
-    /// Returns why a commit may need memory.
-    pub fn need_of_commit(&self, commit: &OffsetCommit) -> Need {
+    /// Returns the priority of the memory that a commit may need.
+    pub fn priority_of_commit(&self, commit: &OffsetCommit) -> Priority {
         let mut places = commit.offsets.iter().map(|(one, _)| (one.topic.clone(), one.partition));
         let known = self.offsets.get(&commit.who.group);
         let is_upkeep =
             0 <= commit.who.generation || known.is_some_and(|known| places.all(|one| known.contains_key(&one)));
-        self.need(&commit.who.group, is_upkeep)
+        self.priority(&commit.who.group, is_upkeep)
     }
 
     /// Returns the memory that a request adds without writing a record.
@@ -156,11 +156,11 @@ impl<To> Shard<To> {
         added.saturating_sub(freed)
     }
 
-    fn need(&self, id: &GroupId, is_upkeep: bool) -> Need {
+    fn priority(&self, id: &GroupId, is_upkeep: bool) -> Priority {
         match (self.has_group(id), is_upkeep) {
-            (false, _) => Need::Creation,
-            (true, false) => Need::Growth,
-            (true, true) => Need::Upkeep,
+            (false, _) => Priority::Creation,
+            (true, false) => Priority::Growth,
+            (true, true) => Priority::Upkeep,
         }
     }
 

@@ -10,7 +10,7 @@ use ottla_delivery::{Acquired, Batch, Demand};
 use ottla_replicas::counts::TopicCount;
 use ottla_replicas::partition::{Isolation, Outline};
 use ottla_vocabulary::{Duration, Instant, Offset, Principal};
-use ottla_waiting::{Disk, Inbox, MaybeReady, Need, Ticket, before};
+use ottla_waiting::{Disk, Inbox, MaybeReady, Priority, Ticket, before};
 use ottla_wire::ErrorCode;
 
 use crate::queue::{Queue, State};
@@ -101,7 +101,7 @@ impl Queues {
     /// Returns how many records a queue has memory for. The lowest need leaves its user room to open further queues.
     fn affordable(&self, state: &State) -> i64 {
         // Records in flight become saved state, which outlives its queue and cannot be refused.
-        let room = if self.pool.is_part_exceeded() { 0 } else { self.pool.room(&state.lease, Need::Creation) };
+        let room = if self.pool.is_part_exceeded() { 0 } else { self.pool.room(&state.lease, Priority::Creation) };
         state.window.affordable(room)
     }
 }

@@ -17,7 +17,7 @@ use ottla_peers::{ClusterView, Peers};
 use ottla_replicas::Replicas;
 use ottla_replicas::partition::Isolation;
 use ottla_vocabulary::{Duration, Instant, Principal};
-use ottla_waiting::{BoxFuture, Charge, Disks, Lock, Need, Timer, all, before, ranks};
+use ottla_waiting::{BoxFuture, Charge, Disks, Lock, Priority, Timer, all, before, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::queue::Queue;
@@ -258,7 +258,7 @@ impl Queues {
                 }
             }
             let mut lease = self.pool.lease(Some(user));
-            let fits = self.pool.grow(&mut lease, Queue::empty_bytes(group), Need::Growth, now);
+            let fits = self.pool.grow(&mut lease, Queue::empty_bytes(group), Priority::Growth, now);
             let meters = self.new_meters(groups.get(group));
             let queue = Arc::new(Queue::new(Arc::clone(group), place, partition, lease, meters, now)?);
             if !fits || LOADING_BYTES_MAX <= self.loading_bytes.load(Ordering::Relaxed) {

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use ottla_vocabulary::{Instant, Principal};
-use ottla_waiting::{Budget, Charge, Lease, Need, Usage};
+use ottla_waiting::{Budget, Charge, Lease, Priority, Usage};
 
 /// The memory of one producer in one replica, with five batches and its [`Grant`].
 pub(crate) const PRODUCER_BYTES: u64 = 320;
@@ -73,7 +73,7 @@ impl ProducerBudget {
             return Some(Grant { _of_user: lease, of_reserve: None });
         }
         let of_reserve = Some(self.reserve.charge(bytes));
-        if lease.try_grow(bytes as usize, Need::Reserve, |_| reserve_max.saturating_sub(self.reserve.bytes())) {
+        if lease.try_grow(bytes as usize, Priority::Reserve, |_| reserve_max.saturating_sub(self.reserve.bytes())) {
             return Some(Grant { _of_user: lease, of_reserve });
         }
         self.usage.count_refusal();

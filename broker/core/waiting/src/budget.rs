@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_vocabulary::Principal;
 use parking_lot::Mutex;
 
-use crate::{LogLimit, Need, Usage};
+use crate::{LogLimit, Priority, Usage};
 
 /// A few refused users without leases are remembered, so that they keep their limits on warnings.
 const PRUNE_AT_MIN: usize = 64;
@@ -77,13 +77,13 @@ impl Lease {
     /// Raises the size to at least `bytes` if the user may have that much, and returns whether it may.
     ///
     /// `free_bytes` is called with the raised lease, so that two threads cannot take the same room.
-    pub fn try_grow(&mut self, bytes: usize, need: Need, free_bytes: impl FnOnce(&Lease) -> u64) -> bool {
+    pub fn try_grow(&mut self, bytes: usize, priority: Priority, free_bytes: impl FnOnce(&Lease) -> u64) -> bool {
         let before = self.bytes;
         if bytes <= before {
             return true;
         }
         self.resize(bytes);
-        let is_allowed = need.allows(self.user_bytes(), free_bytes(self));
+        let is_allowed = priority.allows(self.user_bytes(), free_bytes(self));
         if !is_allowed {
             self.resize(before);
         }

@@ -1,14 +1,14 @@
 //! The rule by which users share a budget for stored state: when it runs short, the user who uses the most gives way.
 //!
-//! If the state cannot be evicted, that user is refused while some of the budget is still free ([`Need::allows`]). If it
+//! If the state cannot be evicted, that user is refused while some of the budget is still free ([`Priority::allows`]). If it
 //! can be evicted, the budget may fill up, and that user then yields to lighter ones ([`Tally::donor`]).
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// The reason why a user needs memory. When memory is short, the needs are refused in this order.
+/// The priority of a request for memory. When memory is short, requests are refused in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Need {
+pub enum Priority {
     /// Something new, from the last quarter of a budget whose other three are open to everybody.
     Reserve,
     /// Something new, such as a group.
@@ -19,13 +19,13 @@ pub enum Need {
     Upkeep,
 }
 
-impl Need {
+impl Priority {
     /// Returns whether a user may use so much while so much remains free.
     pub fn allows(self, used: u64, free: u64) -> bool {
         used <= free.saturating_mul(self.multiple())
     }
 
-    /// Returns the most that a user can add to `used`, such that [`Need::allows`] still holds.
+    /// Returns the most that a user can add to `used`, such that [`Priority::allows`] still holds.
     pub fn room(self, used: u64, free: u64) -> u64 {
         free.saturating_mul(self.multiple()).saturating_sub(used) / (self.multiple() + 1)
     }
@@ -33,10 +33,10 @@ impl Need {
     /// A sole user gets 50, 67, 86 and 96 percent of the free memory.
     fn multiple(self) -> u64 {
         match self {
-            Need::Reserve => 1,
-            Need::Creation => 2,
-            Need::Growth => 6,
-            Need::Upkeep => 24,
+            Priority::Reserve => 1,
+            Priority::Creation => 2,
+            Priority::Growth => 6,
+            Priority::Upkeep => 24,
         }
     }
 }
@@ -88,11 +88,11 @@ impl<User: Ord> Tally<User> {
         }
     }
 
-    /// Returns whether a user may have `wanted` more of `capacity`, whose last quarter is a [reserve](Need::Reserve).
+    /// Returns whether a user may have `wanted` more of `capacity`, whose last quarter is a [reserve](Priority::Reserve).
     pub fn has_room(&self, user: &User, wanted: usize, capacity: usize) -> bool {
         let total = self.total + wanted;
         total <= capacity / 4 * 3
-            || Need::Reserve.allows((self.of(user) + wanted) as u64, capacity.saturating_sub(total) as u64)
+            || Priority::Reserve.allows((self.of(user) + wanted) as u64, capacity.saturating_sub(total) as u64)
     }
 
     /// Returns the user who has the most.

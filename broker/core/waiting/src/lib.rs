@@ -52,7 +52,7 @@ pub use blocking::{HandOver, blocking, set_hand_over};
 pub use budget::{Budget, Lease};
 pub use due::Due;
 pub use entropy::Entropy;
-pub use fairness::{Need, Tally};
+pub use fairness::{Priority, Tally};
 pub use histogram::Histogram;
 pub use join::all;
 pub use lock::{Lock, Rank};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_vocabulary::{Instant, Principal};
-use ottla_waiting::{Budget, Entropy, Lease, Need, Tally, Usage};
+use ottla_waiting::{Budget, Entropy, Lease, Priority, Tally, Usage};
 
 const CAPACITY: usize = 1_000_000;
 /// All other users are heavy.
@@ -19,8 +19,12 @@ fn heavy_users_are_refused_before_they_exclude_a_light_one() {
     for seed in 0..120 {
         let (entropy, total) = (Entropy::new(seed), Arc::new(Usage::default()));
         let below = |bound: usize| entropy.draw() as usize % bound;
-        let (need, heavy_users, divisor) =
-            [(Need::Reserve, 4, 16), (Need::Creation, 3, 27), (Need::Growth, 2, 49), (Need::Upkeep, 1, 25)][below(4)];
+        let (priority, heavy_users, divisor) = [
+            (Priority::Reserve, 4, 16),
+            (Priority::Creation, 3, 27),
+            (Priority::Growth, 2, 49),
+            (Priority::Upkeep, 1, 25),
+        ][below(4)];
         let budget = Budget::counting_in(&[Arc::clone(&total)]);
         let free_bytes = |_: &Lease| (CAPACITY as u64).saturating_sub(total.bytes());
         let mut inherited = budget.lease(None);
@@ -31,9 +35,9 @@ fn heavy_users_are_refused_before_they_exclude_a_light_one() {
             let flood = &mut leases[1 + below(heavy_users)];
             flood.resize(below(flood.bytes() + 1));
             for step in (0..20).rev() {
-                while flood.try_grow(flood.bytes() + (1 << step), need, free_bytes) {}
+                while flood.try_grow(flood.bytes() + (1 << step), priority, free_bytes) {}
             }
-            assert!(leases[LIGHT].try_grow(guaranteed, Need::Creation, free_bytes), "seed {seed}");
+            assert!(leases[LIGHT].try_grow(guaranteed, Priority::Creation, free_bytes), "seed {seed}");
             leases[LIGHT].resize(below(2) * below(guaranteed));
         }
         drop((leases, inherited));

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ottla_replicas::partition::Partition;
 use ottla_vocabulary::{Duration, GroupId, Instant, Principal};
-use ottla_waiting::{Charge, Lease, Need};
+use ottla_waiting::{Charge, Lease, Priority};
 use ottla_wire::ErrorCode;
 
 use super::GroupShard;
@@ -32,7 +32,7 @@ pub(super) struct Ledger {
 pub(super) struct Claim {
     pub(super) group: GroupId,
     pub(super) client: Option<Principal>,
-    pub(super) need: Need,
+    pub(super) priority: Priority,
     /// The growth that none of its records shows.
     pub(super) bytes: usize,
 }
@@ -101,11 +101,11 @@ impl Ledger {
         let wanted = account.used_bytes + growth;
         // A count visits the whole group. Unless memory is short, it waits until the estimate has risen by a sixteenth.
         let is_outdated = account.counted_bytes + account.counted_bytes / 16 < wanted;
-        let is_short = pool.room(&account.lease, Need::Creation) < growth;
+        let is_short = pool.room(&account.lease, Priority::Creation) < growth;
         if account.lease.bytes() < wanted && (is_outdated || is_short) {
             account.count(shard, &claim.group);
         }
-        if !pool.grow(&mut account.lease, account.used_bytes + growth, claim.need, now) {
+        if !pool.grow(&mut account.lease, account.used_bytes + growth, claim.priority, now) {
             // Unlike COORDINATOR_LOAD_IN_PROGRESS, Java retries this in SyncGroup too.
             return Err(ErrorCode::CoordinatorNotAvailable);
         }

@@ -32,7 +32,7 @@ impl GroupCoordinators {
             let claim = hosted.ledger.is_limited().then(|| Claim {
                 group: commit.who.group.clone(),
                 client: Some(client),
-                need: hosted.shard.need_of_commit(&commit),
+                priority: hosted.shard.priority_of_commit(&commit),
                 bytes: 0,
             });
             let decision = hosted.shard.decide_commit(writer.now, commit);

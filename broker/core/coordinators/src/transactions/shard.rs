@@ -11,7 +11,7 @@ use ottla_transactions::{
     Ending, Host, Producer, ProducerEvent, Record, Reply, Settings, Shard, State, TransactionVersion, TransactionalId,
 };
 use ottla_vocabulary::{Instant, Now, Offset, Principal, ProducerId};
-use ottla_waiting::{Charge, Lease, Need, clipped};
+use ottla_waiting::{Charge, Lease, Priority, clipped};
 use ottla_wire::ErrorCode;
 
 use super::{Gauges, Shared, Transactions};
@@ -181,8 +181,9 @@ impl Step<'_, '_> {
         let pool = &self.shared.pool;
         let lease = self.memory.leases.entry(id.clone()).or_insert_with(|| pool.lease(owner.as_ref()));
         // Open transactions go first, because they free their memory when they end.
-        let need = if lease.bytes() == 0 { Need::Creation } else { Need::Growth };
-        pool.grow(lease, bytes, need, self.writer.now.instant).then_some(()).ok_or(ErrorCode::CoordinatorNotAvailable)
+        let priority = if lease.bytes() == 0 { Priority::Creation } else { Priority::Growth };
+        let fits = pool.grow(lease, bytes, priority, self.writer.now.instant);
+        if fits { Ok(()) } else { Err(ErrorCode::CoordinatorNotAvailable) }
     }
 }
 

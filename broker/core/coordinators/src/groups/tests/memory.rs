@@ -2,7 +2,7 @@
 
 use ottla_groups::consumer::request::{Answer as Beat, Heartbeat};
 use ottla_groups::request::{Join, Leaving, Protocol, Sync};
-use ottla_waiting::{Lease, Need};
+use ottla_waiting::{Lease, Priority};
 
 use super::*;
 
@@ -152,8 +152,8 @@ fn a_flood_leaves_room_for_other_users_and_existing_groups_even_after_a_reload()
 }
 
 /// Grows a lease until it is refused.
-fn fill(pool: &Pool, lease: &mut Lease, need: Need) {
-    while pool.grow(lease, lease.bytes() + 1000, need, Instant::default()) {}
+fn fill(pool: &Pool, lease: &mut Lease, priority: Priority) {
+    while pool.grow(lease, lease.bytes() + 1000, priority, Instant::default()) {}
 }
 
 #[test]
@@ -167,12 +167,12 @@ fn moving_shards_leave_room_for_existing_state_but_not_for_an_endless_flood() {
     world.consume("eve", "old");
     let mut other_shards = pool.share();
     other_shards.resize(budget / 50 * 49);
-    fill(pool, &mut lease, Need::Creation);
+    fill(pool, &mut lease, Priority::Creation);
     drop(other_shards);
     assert_eq!(world.commit_as("eve", outsider("old"), 1), ErrorCode::None);
     for _ in 0..10 {
         world.reload();
-        fill(pool, &mut lease, Need::Upkeep);
+        fill(pool, &mut lease, Priority::Upkeep);
     }
     assert!(view.usage(Part::Groups).bytes() <= budget);
     world.consume("ann", "new");
