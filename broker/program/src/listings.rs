@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use crate::memory::{Budget, Caller, GUARANTEED_BYTES, Share};
+use crate::memory::{Caller, GUARANTEED_BYTES, Share, TransientBudget};
 use crate::threads::step_back;
 
 /// The number of costly listings that run at once. Each builds its response before that is counted.
@@ -51,7 +51,7 @@ impl Listings {
     /// returned share covers.
     pub(crate) async fn run<T>(
         &self,
-        budget: &Arc<Budget>,
+        budget: &Arc<TransientBudget>,
         caller: Caller,
         list: impl FnOnce() -> (T, usize),
     ) -> (T, Share) {
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     /// Starts a thousand costly listings, and then three of another caller. Returns how many ran before the last of those.
-    async fn storm(budget: &Arc<Budget>, listings: &mut JoinSet<Share>) -> usize {
+    async fn storm(budget: &Arc<TransientBudget>, listings: &mut JoinSet<Share>) -> usize {
         let shared = Arc::new((Listings::new(), Arc::clone(budget), AtomicUsize::new(0)));
         let list = |user: &str| {
             let shared = Arc::clone(&shared);
@@ -128,13 +128,13 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn another_caller_overtakes_a_storm() {
-        let ahead = storm(&Budget::new(usize::MAX), &mut JoinSet::new()).await;
+        let ahead = storm(&TransientBudget::new(usize::MAX), &mut JoinSet::new()).await;
         assert!(ahead < 5 * TURNS, "{ahead} listings ran first");
     }
 
     #[tokio::test(start_paused = true)]
     async fn unsent_responses_hold_back_further_listings_until_they_are_sent() {
-        let budget = Budget::new(16 << 20);
+        let budget = TransientBudget::new(16 << 20);
         let mut listings = JoinSet::new();
         storm(&budget, &mut listings).await;
         tokio::time::sleep(2 * REMEMBERED).await;

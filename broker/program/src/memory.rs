@@ -13,7 +13,7 @@ use ottla_config::memory::Part;
 use ottla_peers::ClusterView;
 use ottla_waiting::Usage;
 
-pub(crate) use self::budget::{Budget, Caller, GUARANTEED_BYTES, Lane, Share};
+pub(crate) use self::budget::{Caller, GUARANTEED_BYTES, Lane, Share, TransientBudget};
 pub(crate) use self::client::{ClientMemory, TLS_CONNECTION_BYTES, unread_bytes};
 pub(crate) use self::sockets::LARGE_BYTES;
 pub(crate) use self::upkeep::keep_up;
@@ -28,14 +28,14 @@ pub(crate) struct Memory {
     /// The same for the listeners between nodes, so that the unfinished frames of clients cannot stall replication.
     pub(crate) node_requests: Arc<Pool>,
     /// The entries of the nodes' wide requests, while they are handled. In one budget with the frames, they would deadlock.
-    pub(crate) node_entries: Arc<Budget>,
+    pub(crate) node_entries: Arc<TransientBudget>,
     /// Buffers for clients that have not logged in yet. This pool has no budget: `login_memory` bounds them.
     pub(crate) logins: Arc<Pool>,
-    pub(crate) responses: Arc<Budget>,
+    pub(crate) responses: Arc<TransientBudget>,
     /// The size of the recent responses of each report, which its next request reserves.
     pub(crate) report_bytes: [AtomicUsize; REPORTS.len()],
-    pub(crate) connections: Arc<Budget>,
-    stalled: Arc<Budget>,
+    pub(crate) connections: Arc<TransientBudget>,
+    stalled: Arc<TransientBudget>,
     /// Most receive buffers are empty, so together they may be larger than `stalled`, which counts their contents.
     receive_buffers: Arc<Usage>,
     send_buffers: Arc<Usage>,
@@ -44,7 +44,7 @@ pub(crate) struct Memory {
 impl Memory {
     pub(crate) fn new(view: &ClusterView) -> Memory {
         let config = view.config();
-        let budget = |part| Budget::counted_in(view.usage(part));
+        let budget = |part| TransientBudget::counted_in(view.usage(part));
         let is_receive_buffer_set = config.values.is_set("socket.receive.buffer.bytes");
         let receive_bytes =
             if is_receive_buffer_set { u64::MAX } else { config.memory_budget(Part::Stalled).saturating_mul(4) };
@@ -53,7 +53,7 @@ impl Memory {
             requests: Pool::new(budget(Part::Requests)),
             node_requests: Pool::new(budget(Part::NodeRequests)),
             node_entries: budget(Part::NodeRequests),
-            logins: Pool::new(Budget::new(usize::MAX)),
+            logins: Pool::new(TransientBudget::new(usize::MAX)),
             responses: budget(Part::Responses),
             report_bytes: Default::default(),
             connections: budget(Part::Connections),

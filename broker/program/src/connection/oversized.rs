@@ -196,7 +196,7 @@ mod tests {
     use ottla_wire::produce_request::TopicProduceData;
 
     use super::*;
-    use crate::memory::{Budget, Caller};
+    use crate::memory::{Caller, TransientBudget};
 
     #[tokio::test(start_paused = true)]
     async fn an_unfinished_request_reserves_little_more_than_it_has_sent() {
@@ -205,7 +205,7 @@ mod tests {
             let topic_data = vec![TopicProduceData { partition_data, ..Default::default() }; topics].into();
             let request = ProduceRequest { acks: 1, topic_data, ..Default::default() };
             let frame = request_frame(&request, 9, 1, None).unwrap().into_bytes();
-            let (budget, (_peer, rest)) = (Budget::new(40 << 20), tokio::io::duplex(1));
+            let (budget, (_peer, rest)) = (TransientBudget::new(40 << 20), tokio::io::duplex(1));
             let refusing = pin!(refusal(&frame[4..], rest, "", budget.charge(Caller::default(), 0)));
             assert!(!matches!(timeout(ARRIVAL_MAX, refusing).await, Ok(Ok(_))));
             assert!(budget.used() < 2 * frame.len(), "{} bytes", budget.used());

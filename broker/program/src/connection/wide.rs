@@ -10,7 +10,7 @@ use ottla_waiting::MaybeReady;
 use tokio::time::{sleep, timeout};
 
 use crate::frames::STARVATION_MAX;
-use crate::memory::{Budget, Caller, Lane, Share};
+use crate::memory::{Caller, Lane, Share, TransientBudget};
 
 /// How long a waiting request may keep the overdraft while others wait for memory. They give up after twice this time.
 const OVERDRAFT_MAX: Duration = Duration::from_secs(15);
@@ -22,7 +22,7 @@ pub(super) fn is_from_node(purpose: Purpose, is_for_clients: bool, claims_node: 
 
 /// Waits for the memory of a request's entries. The wait is short, because the frame keeps memory that producers need.
 pub(super) async fn reserve(
-    budget: &Arc<Budget>,
+    budget: &Arc<TransientBudget>,
     caller: Caller,
     purpose: Purpose,
     bytes: usize,
@@ -36,7 +36,7 @@ pub(super) async fn reserve(
 }
 
 /// Abandons a request that has the overdraft of a budget, if it waits for long while others wait for that budget.
-pub(super) fn unless_contended(answer: MaybeReady<Answer>, budget: &Arc<Budget>) -> MaybeReady<Answer> {
+pub(super) fn unless_contended(answer: MaybeReady<Answer>, budget: &Arc<TransientBudget>) -> MaybeReady<Answer> {
     let MaybeReady::Later(mut answer) = answer else { return answer };
     let budget = Arc::clone(budget);
     MaybeReady::Later(Box::pin(async move {
@@ -81,7 +81,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_commit_passes_the_waiting_polls_of_its_user() {
-        let (budget, moment) = (Budget::new(5 << 20), Duration::from_millis(1));
+        let (budget, moment) = (TransientBudget::new(5 << 20), Duration::from_millis(1));
         let poll = || reserve(&budget, Caller::default(), Purpose::Consumption, 3 << 20);
         let (_first, second) = (poll().await.unwrap(), poll().await.unwrap());
         let mut third = pin!(poll());
@@ -93,7 +93,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_request_gives_up_if_its_memory_stays_taken() {
-        let (budget, start) = (Budget::new(1 << 20), Instant::now());
+        let (budget, start) = (TransientBudget::new(1 << 20), Instant::now());
         let first = reserve(&budget, Caller::default(), Purpose::Other, 5 << 20).await.unwrap();
         assert!(first.is_overdraft() && reserve(&budget, Caller::default(), Purpose::Other, 5 << 20).await.is_err());
         assert_eq!((start.elapsed(), budget.waiting(), budget.usage.refusals()), (STARVATION_MAX, 0, 1));
@@ -101,7 +101,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_waiting_request_keeps_the_overdraft_only_while_no_other_needs_it() {
-        let budget = Budget::new(1 << 20);
+        let budget = TransientBudget::new(1 << 20);
         let share = reserve(&budget, Caller::default(), Purpose::Other, 5 << 20).await.unwrap();
         let mut answer = pin!(unless_contended(MaybeReady::Later(Box::pin(pending())), &budget).get());
         assert!(timeout(Duration::from_secs(100), &mut answer).await.is_err());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_waiting::Shelves;
 
-use crate::memory::{Budget, Caller, Share};
+use crate::memory::{Caller, Share, TransientBudget};
 use crate::threads::processors;
 
 /// A larger buffer goes back to the allocator, and is never taken for a mere claim of its length.
@@ -21,11 +21,11 @@ const ALWAYS_MAPPED_BYTES: usize = 64 << 20;
 #[derive(Debug)]
 pub(crate) struct Pool {
     idle: Shelves<Vec<u8>>,
-    pub(crate) budget: Arc<Budget>,
+    pub(crate) budget: Arc<TransientBudget>,
 }
 
 impl Pool {
-    pub(crate) fn new(budget: Arc<Budget>) -> Arc<Pool> {
+    pub(crate) fn new(budget: Arc<TransientBudget>) -> Arc<Pool> {
         // A shelf keeps up to 4 MiB outside the budget.
         let shelves = processors().min(budget.total() >> 25).max(1);
         Arc::new(Pool { idle: Shelves::new(shelves), budget })

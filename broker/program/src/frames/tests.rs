@@ -4,12 +4,12 @@ use ottla_config::memory::Part;
 use tokio::io::AsyncWriteExt;
 
 use super::*;
-use crate::memory::Budget;
+use crate::memory::TransientBudget;
 
 const BUDGET_BYTES: usize = 256 << 20;
 
 fn frames(length_max: usize) -> Frames {
-    Frames::new(Pool::new(Budget::new(BUDGET_BYTES)), Caller::default(), length_max, Duration::from_secs(600))
+    Frames::new(Pool::new(TransientBudget::new(BUDGET_BYTES)), Caller::default(), length_max, Duration::from_secs(600))
 }
 
 async fn read_all(mut input: &[u8], length_max: usize) -> (Vec<Vec<u8>>, Ended) {
@@ -109,14 +109,14 @@ async fn trickle(pool: &Arc<Pool>, bytes_per_second: usize) -> (Result<(), Ended
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_link_is_served_even_while_others_wait_for_its_memory() {
-    let pool = Pool::new(Budget::new(0));
+    let pool = Pool::new(TransientBudget::new(0));
     let outcomes = tokio::join!(biased; trickle(&pool, 10_000), trickle(&pool, 10_000));
     assert!(matches!(outcomes, ((Ok(()), 89), (Err(Ended::Starved { .. }), 30))), "{outcomes:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_frame_without_progress_is_given_up_sooner_while_others_wait() {
-    let pool = Pool::new(Budget::new(0));
+    let pool = Pool::new(TransientBudget::new(0));
     assert!(matches!(trickle(&pool, 1).await, (Err(Ended::Slow { .. }), 30)));
     let outcomes = tokio::join!(biased; trickle(&pool, 1), trickle(&pool, 900_000));
     assert!(matches!(outcomes, ((Err(Ended::Slow { .. }), 10), (Ok(()), 10))), "{outcomes:?}");
@@ -124,7 +124,7 @@ async fn a_frame_without_progress_is_given_up_sooner_while_others_wait() {
 
 #[test]
 fn a_reused_buffer_counts_with_its_capacity() {
-    let pool = Pool::new(Budget::new(4 << 20));
+    let pool = Pool::new(TransientBudget::new(4 << 20));
     pool.give(Vec::with_capacity(1 << 20));
     let (buffer, _share) = pool.take_spare(Caller::default(), 300_000).unwrap();
     assert_eq!([buffer.capacity(), pool.budget.used()], [1 << 20; 2]);
@@ -140,7 +140,7 @@ fn claim(length: u32) -> [u8; 4] {
 
 #[tokio::test(start_paused = true)]
 async fn lengths_that_are_claimed_and_not_sent_keep_nobody_waiting() {
-    let pool = Pool::new(Budget::new(4 << 20));
+    let pool = Pool::new(TransientBudget::new(4 << 20));
     let silent = async {
         let (mut near, mut far) = tokio::io::duplex(64);
         near.write_all(&claim(3 << 20)).await.unwrap();
@@ -161,7 +161,7 @@ async fn lengths_that_are_claimed_and_not_sent_keep_nobody_waiting() {
 
 #[tokio::test(start_paused = true)]
 async fn partly_received_frames_do_not_deadlock() {
-    let pool = Pool::new(Budget::new(4 << 20));
+    let pool = Pool::new(TransientBudget::new(4 << 20));
     let whole = |place: u64| {
         let pool = Arc::clone(&pool);
         async move {
@@ -184,7 +184,7 @@ async fn partly_received_frames_do_not_deadlock() {
 
 #[tokio::test(start_paused = true)]
 async fn time_spent_waiting_for_memory_does_not_count_against_the_peer() {
-    let pool = Pool::new(Budget::new(0));
+    let pool = Pool::new(TransientBudget::new(0));
     let overdraft = pool.budget.reserve(Caller::default(), 1 << 20).await;
     let (mut near, mut far) = tokio::io::duplex(8192);
     let send = async {
@@ -202,7 +202,7 @@ async fn time_spent_waiting_for_memory_does_not_count_against_the_peer() {
 
 #[tokio::test]
 async fn every_large_frame_counts_while_it_is_in_work() {
-    let pool = Pool::new(Budget::new(4 << 20));
+    let pool = Pool::new(TransientBudget::new(4 << 20));
     let (bytes, _) = encode(&[100_000, 3]);
     let (mut frames, mut input) = (frames_of(&pool), bytes.as_slice());
     let frame = frames.next(&mut input).await.unwrap();
@@ -216,7 +216,7 @@ async fn a_cancelled_read_continues_its_frame() {
     for budget in [BUDGET_BYTES, 0] {
         let (bytes, bodies) = encode(&[5, 40_000, 40_000, 2000, 3]);
         let (mut near, mut far) = tokio::io::duplex(1 << 20);
-        let (mut frames, mut found) = (frames_of(&Pool::new(Budget::new(budget))), Vec::new());
+        let (mut frames, mut found) = (frames_of(&Pool::new(TransientBudget::new(budget))), Vec::new());
         for piece in bytes.chunks(1001).flat_map(|piece| [&piece[..1], &piece[1..]]) {
             near.write_all(piece).await.unwrap();
             while let Ok(frame) = timeout(Duration::from_millis(1), frames.next(&mut far)).await {
@@ -231,14 +231,14 @@ async fn a_cancelled_read_continues_its_frame() {
 
 #[test]
 fn claimed_lengths_reserve_at_most_half_of_the_budget() {
-    let pool = Pool::new(Budget::new(4 << 20));
+    let pool = Pool::new(TransientBudget::new(4 << 20));
     let shares: Vec<_> = std::iter::from_fn(|| pool.take_spare(Caller::default(), 1 << 20)).collect();
     assert_eq!((shares.len(), pool.budget.used()), (2, 2 << 20));
 }
 
 #[tokio::test]
 async fn an_early_frame_takes_no_scarce_memory() {
-    let pool = Pool::new(Budget::new(4 << 20));
+    let pool = Pool::new(TransientBudget::new(4 << 20));
     let (bytes, bodies) = encode(&[100_000, 5 << 20]);
     let (mut frames, mut input) = (frames_of(&pool), bytes.as_slice());
     let first = frames.read(&mut input, true).await.unwrap().unwrap();
@@ -251,7 +251,7 @@ async fn an_early_frame_takes_no_scarce_memory() {
 
 #[tokio::test(start_paused = true)]
 async fn a_fast_connection_passes_the_slow_ones_of_its_user() {
-    let pool = Pool::new(Budget::new(32 << 20));
+    let pool = Pool::new(TransientBudget::new(32 << 20));
     let (bytes, _) = encode(&[900_000; 2]);
     let mut input = bytes.as_slice();
     let mut fast = frames_of(&pool);
@@ -311,7 +311,7 @@ async fn crowd(pool: &Arc<Pool>, link: Link) {
 #[tokio::test(start_paused = true)]
 async fn a_new_fast_connection_passes_150_slow_ones_of_its_user() {
     for limit in [128 << 20, 256 << 20, 1 << 30] {
-        let pool = Pool::new(Budget::new(Part::Requests.share_of(limit) as usize));
+        let pool = Pool::new(TransientBudget::new(Part::Requests.share_of(limit) as usize));
         crowd(&pool, SLOW).await;
         let mut fast = frames_of(&pool);
         assert_eq!(receive(&mut fast, FAST, 1_000_000).await.unwrap(), Duration::ZERO, "with {limit} bytes");
@@ -321,7 +321,7 @@ async fn a_new_fast_connection_passes_150_slow_ones_of_its_user() {
 
 #[tokio::test(start_paused = true)]
 async fn slow_connections_that_begin_with_a_burst_do_not_delay_a_fast_one() {
-    let pool = Pool::new(Budget::new(Part::Requests.share_of(256 << 20) as usize));
+    let pool = Pool::new(TransientBudget::new(Part::Requests.share_of(256 << 20) as usize));
     let mut fast = frames_of(&pool);
     receive(&mut fast, FAST, 1_000_000).await.unwrap();
     crowd(&pool, SLOW_AFTER_A_BURST).await;
@@ -331,7 +331,7 @@ async fn slow_connections_that_begin_with_a_burst_do_not_delay_a_fast_one() {
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_frame_that_arrives_while_it_waits_does_not_count_as_fast() {
-    let pool = Pool::new(Budget::new(0));
+    let pool = Pool::new(TransientBudget::new(0));
     let overdraft = pool.budget.reserve(Caller::default(), 1 << 20).await;
     let mut slow = frames_of(&pool);
     let release = async {

@@ -79,8 +79,9 @@ impl Caller {
     }
 }
 
+/// A budget whose memory is soon free again, so that callers can wait for it. Stored state has [`ottla_waiting::Budget`].
 #[derive(Debug)]
-pub(crate) struct Budget {
+pub(crate) struct TransientBudget {
     state: Mutex<State>,
     pub(crate) usage: Arc<Usage>,
 }
@@ -123,21 +124,21 @@ struct Waiter {
 /// Reserved bytes. Dropping the share releases them.
 #[derive(Debug)]
 pub(crate) struct Share {
-    budget: Arc<Budget>,
+    budget: Arc<TransientBudget>,
     caller: Caller,
     bytes: usize,
     source: Source,
     charge: Charge,
 }
 
-impl Budget {
-    pub(crate) fn new(total: usize) -> Arc<Budget> {
-        Budget::counted_in(&Arc::new(Usage::within(total as u64)))
+impl TransientBudget {
+    pub(crate) fn new(total: usize) -> Arc<TransientBudget> {
+        TransientBudget::counted_in(&Arc::new(Usage::within(total as u64)))
     }
 
-    pub(crate) fn counted_in(usage: &Arc<Usage>) -> Arc<Budget> {
+    pub(crate) fn counted_in(usage: &Arc<Usage>) -> Arc<TransientBudget> {
         let total = usage.budget() as usize;
-        Arc::new(Budget { state: Mutex::new(State { total, ..State::default() }), usage: Arc::clone(usage) })
+        Arc::new(TransientBudget { state: Mutex::new(State { total, ..State::default() }), usage: Arc::clone(usage) })
     }
 
     pub(crate) fn total(&self) -> usize {
@@ -362,13 +363,13 @@ mod tests {
     }
 
     /// Takes all that a caller can get.
-    fn fill(budget: &Arc<Budget>, caller: u64, bytes: usize) -> Vec<Share> {
+    fn fill(budget: &Arc<TransientBudget>, caller: u64, bytes: usize) -> Vec<Share> {
         std::iter::from_fn(|| poll(pin!(budget.reserve(user(caller), bytes)))).collect()
     }
 
     #[test]
     fn a_heavy_caller_leaves_room_for_its_smaller_requests_and_for_other_callers() {
-        let budget = Budget::new(32 * MIB);
+        let budget = TransientBudget::new(32 * MIB);
         let shares =
             [(1, MIB), (1, 10_000), (2, MIB), (3, 100_000)].map(|(caller, bytes)| fill(&budget, caller, bytes));
         assert!(shares.iter().all(|some| 2 < some.len()));
@@ -380,7 +381,7 @@ mod tests {
 
     #[test]
     fn requests_beyond_the_budget_run_one_at_a_time_and_the_lightest_caller_goes_first() {
-        let budget = Budget::new(MIB);
+        let budget = TransientBudget::new(MIB);
         let _shares = budget.charge(user(1), 1000);
         let mut first = fill(&budget, 1, 5 * MIB);
         let mut heavy = pin!(budget.reserve(user(1), 5 * MIB));
@@ -396,7 +397,7 @@ mod tests {
 
     #[test]
     fn a_wide_request_does_not_keep_the_overdraft_for_a_small_response() {
-        let budget = Budget::new(MIB);
+        let budget = TransientBudget::new(MIB);
         let mut first = fill(&budget, 1, 5 * MIB);
         let mut second = pin!(budget.reserve(user(2), 5 * MIB));
         assert!(poll(second.as_mut()).is_none());
@@ -406,7 +407,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_stale_waiter_lets_fresh_ones_pass_in_their_order() {
-        let budget = Budget::new(32 * MIB);
+        let budget = TransientBudget::new(32 * MIB);
         let mut shares = fill(&budget, 1, MIB);
         let mut waiters = [(); 3].map(|()| Box::pin(budget.reserve(user(1), MIB)));
         for waiter in &mut waiters {
@@ -421,14 +422,14 @@ mod tests {
 
     #[test]
     fn a_caller_without_a_share_is_served_beyond_the_budget() {
-        let budget = Budget::new(MIB);
+        let budget = TransientBudget::new(MIB);
         let _shares = (budget.charge(user(1), 2 * MIB), fill(&budget, 1, MIB));
         assert_eq!([1, 2].map(|caller| fill(&budget, caller, GUARANTEED_BYTES).len()), [0, 1]);
     }
 
     #[test]
     fn all_lanes_of_a_user_leave_a_fifth_to_others() {
-        let budget = Budget::new(32 * MIB);
+        let budget = TransientBudget::new(32 * MIB);
         let shares = [Lane::Slow, Lane::Fast, Lane::UnreadFast].map(|lane| {
             let mut share = budget.charge(user(1).in_lane(lane), 0);
             while share.try_grow(share.bytes + 1000) {}
@@ -439,7 +440,7 @@ mod tests {
 
     #[test]
     fn smaller_requests_do_not_starve_a_larger_one() {
-        let budget = Budget::new(32 * MIB);
+        let budget = TransientBudget::new(32 * MIB);
         let _shares = fill(&budget, 1, 100_000);
         let mut small = pin!(budget.reserve(user(1), 100_000));
         assert!(poll(small.as_mut()).is_none() && poll(pin!(budget.reserve(user(1), MIB))).is_some());
@@ -447,7 +448,7 @@ mod tests {
 
     #[test]
     fn a_waiter_that_is_cancelled_after_its_grant_releases_it() {
-        let budget = Budget::new(0);
+        let budget = TransientBudget::new(0);
         let shares = fill(&budget, 1, MIB);
         let mut waiter = Box::pin(budget.reserve(user(1), MIB));
         assert!(poll(waiter.as_mut()).is_none());

@@ -9,7 +9,7 @@ use ottla_waiting::{Charge, Usage};
 use socket2::SockRef;
 use tokio::net::TcpStream;
 
-use super::Budget;
+use super::TransientBudget;
 
 /// Smaller messages take no lease. Clients have only a few of them in flight.
 pub(crate) const LARGE_BYTES: usize = 32 << 10;
@@ -59,7 +59,7 @@ impl<'a> SocketBuffers<'a> {
     }
 
     /// Sizes the receive buffer for a request. It shrinks as the sockets fill the budget `stalled`, and grows again once that is empty.
-    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, stalled: &Budget) {
+    pub(super) fn on_request(&mut self, socket: &TcpStream, length: usize, stalled: &TransientBudget) {
         // The client has presumably read its last response.
         self.send.held.resize(0);
         if length < LARGE_BYTES || self.receive.leases.budget() == u64::MAX {
@@ -108,7 +108,7 @@ mod tests {
         let options = || {
             (SockRef::from(&socket).recv_buffer_size().unwrap(), SockRef::from(&socket).tcp_notsent_lowat().unwrap())
         };
-        let stalled = &Budget::new(usize::MAX);
+        let stalled = &TransientBudget::new(usize::MAX);
         let untouched = options();
         let receive = Arc::new(Usage::within(64 << 20));
         let send = Arc::new(Usage::within(64 << 20));
