@@ -11,7 +11,7 @@ use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::*;
 
 use self::requests::{Topic, Width};
-use crate::world::{Came, World, batch};
+use crate::world::{Came, World, batch, read};
 
 const SETTINGS: &str =
     "auto.create.topics.enable=false\noffsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1";
@@ -201,4 +201,61 @@ fn a_refusal_that_would_exceed_the_limit_itself_closes_the_connection() {
         assert!(reason.to_string().contains("ottla.memory.limit.bytes"), "{reason}");
     });
     assert!(peak.bytes_max < 4096, "{peak:?}");
+}
+
+#[test]
+fn the_replicas_in_a_registration_count_for_a_sixteenth() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::new(folder.path(), "");
+    for (replicas, expected) in [(32_000, None), (160_000, Some((Purpose::Other, 10_000 * ENTRY_BYTES)))] {
+        let topic =
+            broker_registration_request::HeldTopic { partitions: (0..replicas).collect(), ..Default::default() };
+        let request = BrokerRegistrationRequest { held_topics: Some(vec![topic].into()), ..Default::default() };
+        let frame = frame::request_frame(&request, 4, 5, None).unwrap().into_bytes();
+        assert_eq!(world.apis.width(&frame[4..]), expected);
+    }
+}
+
+/// Returns the response to a request that is refused at once.
+fn refusal<'a, M: Message<'a>>(world: &mut World, request: &M, version: i16) -> Vec<u8> {
+    let Came::Reply(bytes) = world.send(request, version) else { panic!("API {} has not responded", M::KEY) };
+    bytes
+}
+
+#[test]
+fn a_refusal_has_the_form_that_its_api_and_version_allow() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut start(&folder, "ottla.memory.limit.bytes=33554432");
+    let code = ErrorCode::PolicyViolation.code();
+
+    let request = DescribeQuorumRequest { topics: vec![Default::default(); 8200].into() };
+    assert_eq!(read::<DescribeQuorumResponse<'_>>(&refusal(world, &request, 0), 0).error_code, code);
+
+    let request =
+        AddPartitionsToTxnRequest { transactions: vec![Default::default(); 8200].into(), ..Default::default() };
+    assert_eq!(read::<AddPartitionsToTxnResponse<'_>>(&refusal(world, &request, 4), 4).error_code, code);
+
+    let request = DescribeLogDirsRequest { topics: Some(vec![Default::default(); 8200].into()), ..Default::default() };
+    assert!(matches!(world.send(&request, 2), Came::Close(_)), "this version has no error code");
+
+    let request =
+        DescribeUserScramCredentialsRequest { users: Some(vec![Default::default(); 8200].into()), include_keys: false };
+    let bytes = refusal(world, &request, 0);
+    let reason = read::<DescribeUserScramCredentialsResponse<'_>>(&bytes, 0).error_message.unwrap();
+    assert!(reason.contains("ottla.memory.limit.bytes"), "{reason}");
+
+    let request = MetadataRequest { topics: Some(vec![Default::default(); 8200].into()), ..Default::default() };
+    assert_eq!(read::<MetadataResponse<'_>>(&refusal(world, &request, 12), 12).brokers.len(), 1);
+
+    let (deletions, upsertions) = (vec![Default::default(); 8000].into(), vec![Default::default(); 200].into());
+    let bytes = refusal(world, &AlterUserScramCredentialsRequest { deletions, upsertions }, 0);
+    let results = read::<AlterUserScramCredentialsResponse<'_>>(&bytes, 0).results;
+    assert!(results.iter().map(|result| result.error_code).eq([code; 8200]));
+
+    let user = alter_client_quotas_request::EntityData { entity_type: "user".into(), entity_name: Some("a".into()) };
+    let entry = alter_client_quotas_request::EntryData { entity: vec![user].into(), ..Default::default() };
+    let bytes =
+        refusal(world, &AlterClientQuotasRequest { entries: vec![entry; 4100].into(), validate_only: false }, 1);
+    let last = read::<AlterClientQuotasResponse<'_>>(&bytes, 1).entries.iter().nth(4099).unwrap();
+    assert_eq!((last.error_code, last.entity.iter().next().unwrap().entity_name), (code, Some("a".into())));
 }
