@@ -82,8 +82,7 @@ impl Client<'_> {
     async fn finish(&mut self, login: PendingLogin, first: Option<Frame>) -> Result<Session, End> {
         let shell = self.shell;
         let outcome = tokio::time::timeout(LOGIN_MAX, self.exchange(login, first)).await;
-        let late = |_| Err(Failure::Gone(Some("the client did not log in within 10 seconds".to_owned())));
-        match outcome.unwrap_or_else(late) {
+        match outcome.map_err(|_elapsed| "the client did not log in within 10 seconds".to_owned())? {
             Ok(session) => {
                 shell.traffic.logins.fetch_add(1, Ordering::Relaxed);
                 Ok(session)

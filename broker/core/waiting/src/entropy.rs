@@ -22,7 +22,7 @@ impl Entropy {
     pub fn uuid(&self) -> Uuid {
         loop {
             let [high, low] = [self.draw(), self.draw()].map(u128::from);
-            if let Some(id) = Uuid::from_random((high << 64 | low).to_be_bytes()) {
+            if let Some(id) = Uuid::from_random(((high << 64) | low).to_be_bytes()) {
                 return id;
             }
         }

@@ -250,7 +250,7 @@ fn a_refusal_has_the_form_that_its_api_and_version_allow() {
     let (deletions, upsertions) = (vec![Default::default(); 8000].into(), vec![Default::default(); 200].into());
     let bytes = refusal(world, &AlterUserScramCredentialsRequest { deletions, upsertions }, 0);
     let results = read::<AlterUserScramCredentialsResponse<'_>>(&bytes, 0).results;
-    assert!(results.iter().map(|result| result.error_code).eq([code; 8200]));
+    assert!(results.iter().map(|result| result.error_code).eq(vec![code; 8200]));
 
     let user = alter_client_quotas_request::EntityData { entity_type: "user".into(), entity_name: Some("a".into()) };
     let entry = alter_client_quotas_request::EntryData { entity: vec![user].into(), ..Default::default() };
