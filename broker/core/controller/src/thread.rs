@@ -15,7 +15,7 @@ use ottla_peers::{ClusterView, PeerVersions, Peers};
 use ottla_quorum::{Event, Quorum, Role};
 use ottla_vocabulary::{Duration, Instant, LeaderEpoch, NodeId, Now, Offset};
 use ottla_waiting::backlog::Backlog;
-use ottla_waiting::{BoxFuture, Disk, Disks, Due, Lock, OnCancel, Watched, Woken, Work, before, ranks};
+use ottla_waiting::{BoxFuture, Disk, Disks, Due, Lock, OnDrop, Watched, Woken, Work, before, ranks};
 use ottla_wire::ErrorCode;
 
 use crate::metrics::{ControllerMeters, QuorumMetrics};
@@ -219,7 +219,7 @@ impl ControllerThread {
         let place = is_for_client.then(|| Arc::clone(&self.queued_clients));
         let is_crowded = place.as_ref().is_some_and(|place| QUEUED_CLIENTS_MAX < Arc::strong_count(place) - 1);
         let meters = Arc::clone(&self.meters);
-        let abandoned = OnCancel::new(move || _ = meters.abandoned.fetch_add(1, Ordering::Relaxed));
+        let abandoned = OnDrop::new(move || _ = meters.abandoned.fetch_add(1, Ordering::Relaxed));
         self.disks.run_cancellable(METADATA_DISK, if is_crowded { Work::Decide } else { Work::Arrange }, move || {
             drop(place);
             abandoned.disarm();

@@ -11,7 +11,7 @@ use ottla_wire::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_wire::*;
 
 use self::requests::{Topic, Width};
-use crate::world::{Came, World, batch};
+use crate::world::{Came, World, batch, read};
 
 const SETTINGS: &str =
     "auto.create.topics.enable=false\noffsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1";
@@ -116,7 +116,7 @@ fn a_request_takes_about_the_memory_that_it_reserves() {
         requests::each(&width, |api, versions, encode| {
             let frame = encode(*versions.end());
             // A short fetch is not counted, and the rest have only four entries.
-            let Some(reserved) = world.apis.wide_bytes(&frame) else {
+            let Some((_, reserved)) = world.apis.width(&frame) else {
                 return assert!(frame.len() < if api == ApiKey::Fetch { 32 << 10 } else { 200 }, "{api:?}");
             };
             let peak = allocation_counter::measure(|| drop(send(&mut world, api, &frame))).bytes_max as usize;
@@ -134,8 +134,7 @@ fn a_wide_fetch_reserves_memory_whoever_claims_to_send_it() {
         let forgotten_topics_data = vec![topic.clone()].into();
         let request = FetchRequest { replica_id, forgotten_topics_data, ..Default::default() };
         let frame = frame::request_frame(&request, 12, 5, None).unwrap().into_bytes().split_off(4);
-        assert!(Some(10_000 * ENTRY_BYTES) <= world.apis.wide_bytes(&frame));
-        assert_eq!(Purpose::of(&frame), purpose);
+        assert_eq!(world.apis.width(&frame), Some((purpose, 10_001 * 2 * ENTRY_BYTES)));
     }
 }
 
@@ -150,7 +149,7 @@ fn an_election_reserves_memory_for_the_names_that_it_quotes_and_has_a_limit_of_i
         frame::request_frame(&request, 2, 5, None).unwrap().into_bytes().split_off(4)
     };
     for frame in [election(64, 4000), election(249, 4000)] {
-        let reserved = world.apis.wide_bytes(&frame).unwrap();
+        let (_, reserved) = world.apis.width(&frame).unwrap();
         let peak = allocation_counter::measure(|| drop(send(&mut world, ApiKey::ElectLeaders, &frame))).bytes_max;
         assert!(peak as usize <= reserved + reserved / 8, "it took {peak} bytes, and reserved {reserved}");
     }
@@ -180,11 +179,12 @@ fn a_forwarded_request_reserves_memory_and_a_false_count_reserves_none() {
     let mut frame = frame::request_frame(&request, 0, 5, None).unwrap().into_bytes().split_off(4);
     let envelope = EnvelopeRequest { request_data: frame.as_slice().into(), ..Default::default() };
     let envelope = frame::request_frame(&envelope, 0, 5, None).unwrap().into_bytes();
-    assert_eq!([&frame, &envelope[4..]].map(|frame| world.apis.wide_bytes(frame)), [Some(10_000 * ENTRY_BYTES); 2]);
+    assert_eq!(world.apis.width(&frame), Some((Purpose::Other, 10_000 * ENTRY_BYTES)));
+    assert_eq!(world.apis.width(&envelope[4..]), Some((Purpose::Forwarding, 10_000 * ENTRY_BYTES)));
 
     for count in [10_001, i32::MAX] {
         frame[10..14].copy_from_slice(&count.to_be_bytes());
-        assert_eq!(world.apis.wide_bytes(&frame), None);
+        assert_eq!(world.apis.width(&frame), None);
         let peak = allocation_counter::measure(|| assert!(matches!(world.send_frame(&frame), Came::Close(_))));
         assert!(peak.bytes_max < 4096, "{peak:?}");
     }
@@ -201,4 +201,61 @@ fn a_refusal_that_would_exceed_the_limit_itself_closes_the_connection() {
         assert!(reason.to_string().contains("ottla.memory.limit.bytes"), "{reason}");
     });
     assert!(peak.bytes_max < 4096, "{peak:?}");
+}
+
+#[test]
+fn the_replicas_in_a_registration_count_for_a_sixteenth() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = World::new(folder.path(), "");
+    for (replicas, expected) in [(32_000, None), (160_000, Some((Purpose::Other, 10_000 * ENTRY_BYTES)))] {
+        let topic =
+            broker_registration_request::HeldTopic { partitions: (0..replicas).collect(), ..Default::default() };
+        let request = BrokerRegistrationRequest { held_topics: Some(vec![topic].into()), ..Default::default() };
+        let frame = frame::request_frame(&request, 4, 5, None).unwrap().into_bytes();
+        assert_eq!(world.apis.width(&frame[4..]), expected);
+    }
+}
+
+/// Returns the response to a request that is refused at once.
+fn refusal<'a, M: Message<'a>>(world: &mut World, request: &M, version: i16) -> Vec<u8> {
+    let Came::Reply(bytes) = world.send(request, version) else { panic!("API {} has not responded", M::KEY) };
+    bytes
+}
+
+#[test]
+fn a_refusal_has_the_form_that_its_api_and_version_allow() {
+    let folder = tempfile::tempdir().unwrap();
+    let world = &mut start(&folder, "ottla.memory.limit.bytes=33554432");
+    let code = ErrorCode::PolicyViolation.code();
+
+    let request = DescribeQuorumRequest { topics: vec![Default::default(); 8200].into() };
+    assert_eq!(read::<DescribeQuorumResponse<'_>>(&refusal(world, &request, 0), 0).error_code, code);
+
+    let request =
+        AddPartitionsToTxnRequest { transactions: vec![Default::default(); 8200].into(), ..Default::default() };
+    assert_eq!(read::<AddPartitionsToTxnResponse<'_>>(&refusal(world, &request, 4), 4).error_code, code);
+
+    let request = DescribeLogDirsRequest { topics: Some(vec![Default::default(); 8200].into()), ..Default::default() };
+    assert!(matches!(world.send(&request, 2), Came::Close(_)), "this version has no error code");
+
+    let request =
+        DescribeUserScramCredentialsRequest { users: Some(vec![Default::default(); 8200].into()), include_keys: false };
+    let bytes = refusal(world, &request, 0);
+    let reason = read::<DescribeUserScramCredentialsResponse<'_>>(&bytes, 0).error_message.unwrap();
+    assert!(reason.contains("ottla.memory.limit.bytes"), "{reason}");
+
+    let request = MetadataRequest { topics: Some(vec![Default::default(); 8200].into()), ..Default::default() };
+    assert_eq!(read::<MetadataResponse<'_>>(&refusal(world, &request, 12), 12).brokers.len(), 1);
+
+    let (deletions, upsertions) = (vec![Default::default(); 8000].into(), vec![Default::default(); 200].into());
+    let bytes = refusal(world, &AlterUserScramCredentialsRequest { deletions, upsertions }, 0);
+    let results = read::<AlterUserScramCredentialsResponse<'_>>(&bytes, 0).results;
+    assert!(results.iter().map(|result| result.error_code).eq(vec![code; 8200]));
+
+    let user = alter_client_quotas_request::EntityData { entity_type: "user".into(), entity_name: Some("a".into()) };
+    let entry = alter_client_quotas_request::EntryData { entity: vec![user].into(), ..Default::default() };
+    let bytes =
+        refusal(world, &AlterClientQuotasRequest { entries: vec![entry; 4100].into(), validate_only: false }, 1);
+    let last = read::<AlterClientQuotasResponse<'_>>(&bytes, 1).entries.iter().nth(4099).unwrap();
+    assert_eq!((last.error_code, last.entity.iter().next().unwrap().entity_name), (code, Some("a".into())));
 }
