@@ -111,7 +111,7 @@ fn expand<'t>(start: &str, text: &'t str, paths: &mut Vec<String>) -> &'t str {
 
 /// Returns the names of the methods that a module adds to `Apis`.
 fn methods(code: &str) -> impl Iterator<Item = &str> {
-    let blocks = code.split("impl<F: Files> Apis<F> {").skip(1).filter_map(|rest| rest.split("\n}").next());
+    let blocks = code.split("impl Apis {").skip(1).filter_map(|rest| rest.split("\n}").next());
     blocks.flat_map(|block| block.split(" fn ").skip(1)).filter_map(|rest| rest.split(['(', '<']).next())
 }
 
@@ -143,7 +143,7 @@ mod tests {
             ("handlers/fetch.rs", "use crate::call::{\n    Apis,\n};\nuse crate::handlers::group::may as allows;"),
             ("handlers/group/mod.rs", "mod join;"),
             ("handlers/group/join.rs", "use super::may;\n#[cfg(test)]\nmod tests {\n    use crate::Apis;\n}"),
-            ("dispatch/request.rs", "use crate::handlers::fetch;\nimpl<F: Files> Apis<F> {\n    pub fn handle() {}\n}"),
+            ("dispatch/request.rs", "use crate::handlers::fetch;\nimpl Apis {\n    pub fn handle() {}\n}"),
             ("loose.rs", ""),
         ];
         let files = files.into_iter().filter(|(file, _)| *file != "loose.rs" || *file == changed);
