@@ -51,11 +51,11 @@ impl ControllerThread {
         let (config, image, now) = (self.view.config(), self.view.image(), self.disks.runtime().now());
         let id = SnapshotId { end: image.end, epoch: image.epoch };
         let due = self.act(|controller, _, _| {
-            let is_large = config.quorum.snapshot_bytes <= controller.log.bytes_since_snapshot;
+            let log = &controller.log;
+            let is_large = config.quorum.snapshot_bytes <= log.bytes_since_snapshot;
             // A node that has not learned the high watermark yet has an empty image, which must not overwrite the
             // bootstrap snapshot 0-0.
-            let is_new = controller.log.latest_snapshot_id().map_or(Offset::ZERO, |latest| latest.end) < id.end;
-            let log = &controller.log;
+            let is_new = log.latest_snapshot_id().map_or(Offset::ZERO, |latest| latest.end) < id.end;
             let is_due = is_new && (is_large || is_time);
             is_due.then(|| (log.files.clone(), log.folder.clone(), controller.snapshot_quorum(id.end, now.wall)))
         });

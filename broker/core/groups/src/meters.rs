@@ -20,7 +20,7 @@ const CONSUMER_STATES: [consumer::State; 4] =
     [consumer::State::Empty, consumer::State::Assigning, consumer::State::Reconciling, consumer::State::Stable];
 
 /// The indexes of the gauges: classic groups, consumer groups, offsets, share groups and streams groups. Groups have
-/// one for each state.
+/// one for each state. That of `NotReady` stays 0 for consumer groups, which never have that state.
 const CONSUMER: usize = CLASSIC_STATES.len();
 const OFFSETS: usize = CONSUMER + consumer::State::ALL.len();
 const SHARE: usize = OFFSETS + 1;

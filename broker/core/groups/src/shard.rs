@@ -446,7 +446,7 @@ impl<To> Shard<To> {
 
     /// Returns the error for an id that is not that of a group of this type.
     pub(crate) fn not_found(&self, group_type: &str, id: &GroupId) -> Refusal {
-        let reason = if self.has_group(id) { &format!("is not a {group_type} group") } else { "not found" };
+        let reason = if self.has_group(id) { format!("is not a {group_type} group") } else { "not found".to_owned() };
         Refusal::new(ErrorCode::GroupIdNotFound, format!("Group {id} {reason}."))
     }
 

@@ -98,7 +98,7 @@ impl Queues {
         Fetching { queues: self, fetch, rules, read_deadline, sources, inbox, fetched }.run(is_allowed).await
     }
 
-    /// Returns how many records a queue has memory for. The lowest need leaves its user room to open further queues.
+    /// Returns how many records a queue has memory for. The lowest priority leaves its user room to open further queues.
     fn affordable(&self, state: &State) -> i64 {
         // Records in flight become saved state, which outlives its queue and cannot be refused.
         let room = if self.pool.is_part_exceeded() { 0 } else { self.pool.room(&state.lease, Priority::Creation) };

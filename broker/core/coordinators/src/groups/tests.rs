@@ -10,7 +10,7 @@ use ottla_disk::Disk;
 use ottla_groups::request::{Commit, Identity, OffsetCommit};
 use ottla_metadata::image::Partition as Described;
 use ottla_records::{BatchBuilder, BatchOptions, batches};
-use ottla_replicas::partition::Verification;
+use ottla_replicas::partition::{Partition, Verification};
 use ottla_replicas::testing;
 use ottla_vocabulary::{Duration, GroupId, LeaderEpoch, MemberId, NodeId, Offset, TopicId, TopicPartition};
 use ottla_waiting::simulation::Simulated;
