@@ -223,7 +223,19 @@ pub enum FileOperation {
 
 impl fmt::Display for FileOperation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&format!("{self:?}").to_lowercase())
+        f.write_str(match self {
+            FileOperation::Open => "open",
+            FileOperation::Create => "create",
+            FileOperation::Read => "read",
+            FileOperation::Write => "write",
+            FileOperation::Sync => "sync",
+            FileOperation::Truncate => "truncate",
+            FileOperation::Measure => "measure",
+            FileOperation::List => "list",
+            FileOperation::Rename => "rename",
+            FileOperation::Remove => "remove",
+            FileOperation::Lock => "lock",
+        })
     }
 }
 

@@ -34,7 +34,7 @@ use ottla_peers::PeerError;
 use ottla_store::{ObjectStore, StoreError};
 use ottla_tiering::{Catalog, Folder, Index, Lineage, Segment};
 use ottla_vocabulary::{Duration, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
-use ottla_waiting::{Disk, Timer, Usage, Work, before};
+use ottla_waiting::{Disk, Timer, Work, before};
 use parking_lot::Mutex;
 
 pub(crate) use self::budget::Budget;
@@ -65,7 +65,7 @@ pub(crate) struct Tier {
     budget: Budget,
     cache: Mutex<Cache>,
     /// The size of the chunks that are in memory because their disks were full.
-    in_memory: Arc<Usage>,
+    memory_bytes: Arc<AtomicU64>,
     /// The tiered topics of this process, each with a metadata offset at which it existed.
     topics: Mutex<BTreeMap<TopicId, (TopicName, Offset)>>,
     /// The expiries that are not in the store yet.
@@ -175,7 +175,7 @@ impl Tier {
             env: Arc::clone(env),
             cache: Mutex::new(Cache::new(config.store.cache_bytes, &budget)),
             budget,
-            in_memory: Arc::default(),
+            memory_bytes: Arc::default(),
             topics: Mutex::default(),
             expiries: Mutex::default(),
             is_storing_expiries: AtomicBool::new(false),
@@ -327,9 +327,8 @@ impl Remote {
 
 impl Tiered {
     pub(crate) fn of(partition: &Arc<Partition>) -> Option<Tiered> {
-        let remote = Arc::clone(partition.remote.as_ref()?);
-        let tier = Arc::clone(&remote.tier);
-        partition.uses_tiering().then(|| Tiered { partition: Arc::clone(partition), remote, tier })
+        let remote = Arc::clone(partition.remote.as_ref().filter(|_| partition.uses_tiering())?);
+        Some(Tiered { partition: Arc::clone(partition), tier: Arc::clone(&remote.tier), remote })
     }
 
     /// Runs background work on a thread of the partition's disk.

@@ -151,13 +151,6 @@ impl Trash {
         })
     }
 
-    /// Stores the expiries that were noted for deleted topics.
-    pub(crate) fn store_expiries(&self) {
-        if let Some(tier) = &self.tier {
-            tier.store_expiries();
-        }
-    }
-
     fn bin(&self, place: usize) -> Option<&Arc<Bin>> {
         self.bins.iter().find(|bin| bin.directory.place == place)
     }

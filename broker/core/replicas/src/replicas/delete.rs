@@ -31,7 +31,9 @@ impl Replicas {
                 self.trash.admit_found(id, &folders, removals.get(&id));
             }
         }
-        self.trash.store_expiries();
+        if let Some(tier) = &self.tier {
+            tier.store_expiries();
+        }
     }
 
     /// Deletes a topic that was `known` from the previous image.

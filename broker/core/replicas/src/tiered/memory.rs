@@ -2,26 +2,35 @@
 
 use std::os::fd::BorrowedFd;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use ottla_commit_log::{Descriptor, FileError};
-use ottla_waiting::Charge;
 
 use super::Tier;
 
 #[derive(Debug)]
 pub(super) struct MemoryFile {
     bytes: Bytes,
-    _charge: Charge,
+    /// The size of all such files.
+    total: Arc<AtomicU64>,
 }
 
 impl MemoryFile {
     /// Copies a chunk, unless too many are in memory.
     pub(super) fn create(bytes: &[u8], tier: &Tier) -> Option<Arc<dyn Descriptor>> {
         let length = bytes.len() as u64;
+        let total = &tier.memory_bytes;
+        let others = total.fetch_add(length, Ordering::Relaxed);
         let file: Arc<dyn Descriptor> =
-            Arc::new(MemoryFile { _charge: tier.in_memory.charge(length), bytes: tier.budget.count(bytes.to_vec()) });
-        (tier.in_memory.bytes() <= tier.cache.lock().memory_files_max(length)).then_some(file)
+            Arc::new(MemoryFile { bytes: tier.budget.count(bytes.to_vec()), total: Arc::clone(total) });
+        (others + length <= tier.cache.lock().memory_files_max(length)).then_some(file)
+    }
+}
+
+impl Drop for MemoryFile {
+    fn drop(&mut self) {
+        self.total.fetch_sub(self.bytes.len() as u64, Ordering::Relaxed);
     }
 }
 
