@@ -92,8 +92,8 @@ impl Descriptors {
 /// # Errors
 /// If the configuration is invalid, an address is in use, or the log directories are unusable.
 pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
-    let start = Instant::now();
-    let mut done = step_logger(start);
+    let started = Instant::now();
+    let mut log_step = step_logger(started);
     let clocks = Clocks::start();
     // 1. Read the configuration.
     let options = &host::settle(options).await?;
@@ -103,12 +103,12 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let kerberos = Kerberos::load(&config)?;
     let addresses = addresses(&config, &stores).await?;
     let metrics = settings::metrics_address(options, &config).await?;
-    done("read the configuration");
+    log_step("read the configuration");
     let descriptors = Descriptors::of(ottla_disk::raise_descriptor_limit());
     tracing::info!(files = descriptors.files, connections = descriptors.clients, "divided the file descriptors");
     // 2. Bind the addresses, so that a port conflict is detected before anything is written.
     let (sockets, http_socket) = bind_all(options, &config, addresses, metrics)?;
-    done("bound the listeners");
+    log_step("bound the listeners");
     // 3. Serve health checks from now on: log recovery may take longer than a Kubernetes probe waits.
     let mut beside = JoinSet::new();
     let live = config_file::follow(options, &config, &mut beside);
@@ -140,7 +140,7 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     let shell = Shell::new(Apis::new(node, hooks), threads, clocks, audit.clone(), services);
     let shown = watch::Sender::new(sockets.iter().map(|(served, _)| Arc::clone(served)).collect::<Vec<_>>());
     exposition.on_open(Arc::clone(&shell), shown.subscribe());
-    done("opened the node");
+    log_step("opened the node");
     // 5. Start the background tasks.
     beside.spawn(memory::keep_up(Arc::clone(&shell)));
     beside.spawn(Arc::clone(&exposition).keep_measuring_lag());
@@ -157,8 +157,8 @@ pub async fn start(options: &Serve, levels: &Levels) -> Result<Running> {
     }
     // 6. Accept connections.
     let accepting = serve_listeners(&shell, &config, (sockets, shown), stores, descriptors, &mut beside).await?;
-    done("entered service");
-    announce_service(options, &shell.node, start.elapsed());
+    log_step("entered service");
+    announce_service(options, &shell.node, started.elapsed());
     Ok(Running { shell, accepting, beside, health })
 }
 
@@ -221,7 +221,7 @@ async fn serve_listeners(
     let (fixed, others): (Vec<_>, Vec<_>) =
         for_clients.into_iter().partition(|(served, _)| config.listeners.is_fixed(&served.listener.name));
     fixed.into_iter().for_each(|bound| begin_accepting(shell, bound, &connection_set, &mut accepting));
-    let dynamic = DynamicListeners::take_over(Arc::clone(shell), stores, connection_set, (others, shown), config);
+    let dynamic = DynamicListeners::take_over(Arc::clone(shell), stores, connection_set, others, shown, config);
     accepting.spawn(dynamic.follow());
     Ok(accepting)
 }

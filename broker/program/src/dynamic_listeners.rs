@@ -53,20 +53,21 @@ impl DynamicListeners {
         shell: Arc<Shell>,
         stores: Stores,
         connection_set: Arc<ConnectionSet>,
-        (sockets, shown): (Vec<Bound>, watch::Sender<Vec<Arc<Served>>>),
+        sockets: Vec<Bound>,
+        shown: watch::Sender<Vec<Arc<Served>>>,
         file: &BrokerConfig,
     ) -> DynamicListeners {
         let config = shell.node.config();
-        let mut this =
+        let mut listeners =
             DynamicListeners { shell, stores, connection_set, shown, open: Vec::new(), faults: BTreeMap::new() };
         for (served, socket) in sockets {
             let of_file = file.listeners.all.iter().find(|listener| listener.endpoint.name == served.listener.name);
             match of_file.filter(|listener| config.listeners.all.contains(listener)) {
-                Some(listener) => this.serve(listener, served, socket),
-                None => this.forget(&served),
+                Some(listener) => listeners.serve(listener, served, socket),
+                None => listeners.forget(&served),
             }
         }
-        this
+        listeners
     }
 
     /// Applies each configuration change, until the task is dropped.

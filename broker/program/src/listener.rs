@@ -329,9 +329,13 @@ async fn connection(
             let login = pin!(served.security.admit(&shell, socket, address, &served.listener));
             shell.scheduler.run(|| is_client.then(Caller::default), login).await
         } => admitted,
-        Ok(()) = revoked => Err(Some("the memory for unfinished logins is used up, and this one was the oldest".into())),
+        Ok(()) = revoked => {
+            let why = "the memory for unfinished logins is used up, and this one was the oldest";
+            Err(Some(why.into()))
+        }
         () = activity.evicted.notified() => {
-            Err(Some(unless_removed("a limit on connections is reached, and this one had not authenticated yet").into()))
+            let why = unless_removed("a limit on connections is reached, and this one had not authenticated yet");
+            Err(Some(why.into()))
         }
     };
     match admitted {

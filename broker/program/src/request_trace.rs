@@ -4,7 +4,7 @@
 //! its response is ready to be sent.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use ottla_api::{Answer, Peer, Summary, trace_parent};
@@ -12,7 +12,7 @@ use ottla_config::log_levels::REQUESTS;
 use ottla_config::ottla::OttlaConfig;
 use ottla_config::traces::TraceConfig;
 use ottla_traces::{Attribute, Collector, Span, read_traceparent};
-use ottla_waiting::{Entropy, MaybeReady};
+use ottla_waiting::MaybeReady;
 use parking_lot::RwLock;
 use tokio::sync::watch;
 
@@ -30,8 +30,8 @@ pub(crate) struct Tracer {
 struct Tracing {
     config: TraceConfig,
     collector: Collector,
-    /// Picks the requests. Every n-th request would always be of the same API for a client that alternates.
-    sampler: Entropy,
+    /// The requests of matching clients so far.
+    count: AtomicU64,
 }
 
 /// The trace id and the span id of a producer.
@@ -79,8 +79,16 @@ impl Tracing {
     fn takes(&self, client_id: &str) -> bool {
         let prefixes = &self.config.client_prefixes;
         (prefixes.is_empty() || prefixes.iter().any(|prefix| client_id.starts_with(prefix)))
-            && self.sampler.draw().is_multiple_of(self.config.one_in)
+            && mixed(self.count.fetch_add(1, Ordering::Relaxed)).is_multiple_of(self.config.one_in)
     }
+}
+
+/// Scatters a counter (SplitMix64). Every n-th request would always be of the same API for a client that alternates.
+fn mixed(count: u64) -> u64 {
+    let mut bits = count.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    bits ^ (bits >> 31)
 }
 
 /// Returns the trace id and the span id of a `traceparent`, if its trace is sampled. A span in any other trace would
@@ -188,7 +196,7 @@ fn configure(shell: &Shell, settings: &mut watch::Receiver<OttlaConfig>) {
     let tracing = wanted.and_then(|config| {
         let collector = Collector::start(config.endpoint.clone(), &resource);
         let collector = collector.inspect_err(|error| tracing::warn!("requests are not traced: {error:#}")).ok()?;
-        Some(Arc::new(Tracing { config, collector, sampler: Entropy::new(0) }))
+        Some(Arc::new(Tracing { config, collector, count: AtomicU64::new(0) }))
     });
     shell.tracer.is_on.store(tracing.is_some(), Ordering::Relaxed);
     *shell.tracer.tracing.write() = tracing;
@@ -210,9 +218,7 @@ mod tests {
     #[test]
     fn alternating_requests_are_sampled_alike() {
         for first in [0, 1] {
-            let sampler = Entropy::new(0);
-            let draws: Vec<u64> = (0..100_000).map(|_| sampler.draw()).collect();
-            let taken = draws[first..].iter().step_by(2).filter(|draw| draw.is_multiple_of(100)).count();
+            let taken = (first..100_000).step_by(2).filter(|count| mixed(*count).is_multiple_of(100)).count();
             assert!((400..600).contains(&taken), "{taken}");
         }
     }

@@ -86,14 +86,17 @@ impl Security {
         if self.has_logins {
             // Boxed, so that connections do not reserve memory for a login.
             let begun = match Box::pin(log_in(shell, &mut stream, &peer)).await {
-                Ok(begun) => session.insert(begun),
-                Err(None) => return Err(None),
+                Ok(begun) => begun,
                 Err(why) => {
-                    stream.close().await;
+                    if why.is_some() {
+                        stream.close().await;
+                    }
                     return Err(why);
                 }
             };
-            (peer.principal, peer.proof) = (begun.principal().clone(), begun.proof());
+            peer.principal = begun.principal().clone();
+            peer.proof = begun.proof();
+            session = Some(begun);
         }
         check_unreserved(shell, &peer)?;
         shell.apis.on_login(shell.clocks.now(), &peer, session.as_ref().map(Session::mechanism));

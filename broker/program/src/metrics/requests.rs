@@ -142,8 +142,11 @@ impl Sending {
 
 impl Default for RequestTimes {
     fn default() -> RequestTimes {
-        let (waiting_requests, waiting_responses) = Default::default();
-        RequestTimes { shards: Shards::new(SHARDS), waiting_requests, waiting_responses }
+        RequestTimes {
+            shards: Shards::new(SHARDS),
+            waiting_requests: QueueSize::default(),
+            waiting_responses: QueueSize::default(),
+        }
     }
 }
 

@@ -11,7 +11,7 @@ use ottla_vocabulary::{Duration, NodeId, PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady, all};
 use ottla_wire::{ErrorCode, Message};
 
-use super::answer::{Answered, now};
+use super::answer::Answered;
 use super::apis::Apis;
 use super::context::Context;
 use super::work::{AnswerOf, Job, PartitionWork, TopicWork, later};
@@ -100,21 +100,11 @@ impl Apis {
                 Err(code) => MaybeReady::Now(Err(code)),
             }
         };
-        let results: Vec<_> = topics.into_iter().map(|topic| topic.map(&mut run)).collect();
-        let referred = referrals.ask(referral);
-        let is_pending = |one: &PartitionWork<_>| matches!(one.work, MaybeReady::Later(_));
-        if referred.is_none() && !results.iter().flat_map(|topic| &topic.partitions).any(is_pending) {
-            let ready = |_, _, result| match result {
-                MaybeReady::Now(result) => result,
-                MaybeReady::Later(_) => unreachable!("no result is pending"),
-            };
-            return answer(context, results.into_iter().map(|topic| topic.map(ready)).collect()).map(now);
-        }
+        let results = topics.into_iter().map(|topic| topic.map(&mut run)).collect();
+        let Some(referred) = referrals.ask(referral) else { return self.answer_partitions(context, results, answer) };
         let results = later(results);
         let merged = async {
-            let mut results = results.await;
-            let Some(referred) = referred else { return results };
-            let mut referred = referred.await;
+            let (mut results, mut referred) = (results.await, referred.await);
             for (place, partition) in results.iter_mut().flat_map(|topic| &mut topic.partitions).enumerate() {
                 if let Some(outcome) = referred.remove(&place) {
                     partition.work = outcome;

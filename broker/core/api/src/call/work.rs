@@ -4,12 +4,15 @@
 //! their disks, each result replaces its job, and the handler builds the response from the results.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use ottla_metadata::image::Topic;
 use ottla_vocabulary::{PartitionIndex, TopicId};
 use ottla_waiting::{BoxFuture, MaybeReady, all};
 use ottla_wire::ErrorCode;
 
+use super::answer::{Answered, now};
+use super::apis::Apis;
 use super::context::Context;
 use super::response::{Encoded, Failure};
 use super::topics::{Found, has_partition};
@@ -74,6 +77,41 @@ pub(crate) trait AnswerOf<R>:
 impl<R, T> AnswerOf<R> for T where
     T: FnOnce(&Context<'_>, Vec<TopicWork<'_, R>>) -> Result<Encoded, Failure> + Send + 'static
 {
+}
+
+impl Apis {
+    /// Answers once the results of all partitions are available.
+    pub(crate) fn answer_partitions<U: Send + 'static>(
+        self: &Arc<Self>,
+        context: &Context<'_>,
+        results: Vec<TopicWork<'_, MaybeReady<Job<U>>>>,
+        answer: impl AnswerOf<Job<U>>,
+    ) -> Answered {
+        match all_results(results) {
+            Ok(results) => answer(context, results).map(now),
+            Err(results) => Ok(self.answer_later(context, results, answer)),
+        }
+    }
+}
+
+/// Returns the results if all are available, and otherwise a future of them that does not borrow the request.
+fn all_results<'a, R: Send + 'static>(
+    results: Vec<TopicWork<'a, MaybeReady<R>>>,
+) -> Result<Vec<TopicWork<'a, R>>, BoxFuture<Vec<TopicWork<'static, R>>>> {
+    let is_there = |topic: &TopicWork<'_, MaybeReady<R>>| {
+        topic.partitions.iter().all(|partition| matches!(partition.work, MaybeReady::Now(_)))
+    };
+    if !results.iter().all(is_there) {
+        return Err(later(results));
+    }
+    let results = results.into_iter().map(|TopicWork { name, id, partitions }| {
+        let partitions = partitions.into_iter().filter_map(|PartitionWork { index, work }| match work {
+            MaybeReady::Now(work) => Some(PartitionWork { index, work }),
+            MaybeReady::Later(_) => None,
+        });
+        TopicWork { name, id, partitions: partitions.collect() }
+    });
+    Ok(results.collect())
 }
 
 /// Waits for the results of all partitions, without borrowing the request.

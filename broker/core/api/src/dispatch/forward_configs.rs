@@ -3,6 +3,7 @@
 //! Only the broker knows its configuration file and log levels. It therefore validates its own settings, answers for
 //! the refused resources, and forwards the rest to the controller.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -11,13 +12,13 @@ use ottla_metadata::image::Resource;
 use ottla_waiting::MaybeReady;
 use ottla_wire::frame::request_frame;
 use ottla_wire::{
-    AlterConfigsRequest, AlterConfigsResponse, ErrorCode, IncrementalAlterConfigsRequest, Message, Reader,
-    RequestHeader, ResponseHeader,
+    AlterConfigsRequest, AlterConfigsResponse, ApiKey, ErrorCode, IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse, Message, Reader, RequestHeader, ResponseHeader,
 };
 
 use super::forward::forward;
 use crate::call::{Answer, Answered, Apis, Context, Encoded, Failure, Head, now};
-use crate::handlers::configs::alter::{encode, named, response_version, sort, sort_incremental};
+use crate::handlers::configs::alter::{encode, named, sort, sort_incremental};
 
 pub(super) fn handle_incremental(
     apis: &Arc<Apis>,
@@ -70,10 +71,18 @@ fn forward_rest<'m>(
 fn together(head: Head, frame: &[u8], mut answered: Vec<(Resource, Refusal)>) -> Result<Encoded, Failure> {
     let mut reader = Reader::new(frame);
     ResponseHeader::read_frame(&mut reader, head.api, head.version)?;
-    for one in &AlterConfigsResponse::read(&mut reader, response_version(head))?.responses {
-        let (code, message) =
-            (ErrorCode::from_code(one.error_code), one.error_message.map(|text| text.into_owned().into()));
-        answered.push((named(one.resource_type, &one.resource_name), Refusal { code, message }));
+    let mut add = |resource: Resource, code: i16, message: Option<Cow<'_, str>>| {
+        let message = message.map(|text| text.into_owned().into());
+        answered.push((resource, Refusal { code: ErrorCode::from_code(code), message }));
+    };
+    if head.api == ApiKey::AlterConfigs {
+        for one in &AlterConfigsResponse::read(&mut reader, head.version)?.responses {
+            add(named(one.resource_type, &one.resource_name), one.error_code, one.error_message);
+        }
+    } else {
+        for one in &IncrementalAlterConfigsResponse::read(&mut reader, head.version)?.responses {
+            add(named(one.resource_type, &one.resource_name), one.error_code, one.error_message);
+        }
     }
     encode(head, &[], &answered)
 }

@@ -53,7 +53,8 @@ fn authorized<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Ha
 }
 
 fn answer<'a>(apis: &Arc<Apis>, context: &Context<'a>, body: Body<'a>) -> Handled {
-    dispatch(apis, context, body).unwrap_or_else(|failure| classified(context, Err(failure), false))
+    dispatch(apis, context, body)
+        .unwrap_or_else(|failure| MaybeReady::Now(Answer::Close(failure.close(context.head))).into())
 }
 
 /// Dispatches the APIs that are answered from the context alone, and those that set more of [`Handled`] than its

@@ -168,9 +168,13 @@ pub fn client_of(broker: &Peer, request: &EnvelopeRequest<'_>) -> Result<Peer, W
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?;
     let principal = DefaultPrincipalData::read(&mut reader, version)?;
-    let octets = &*request.client_host_address;
-    let address = <[u8; 4]>::try_from(octets).map(IpAddr::from).or(<[u8; 16]>::try_from(octets).map(IpAddr::from));
-    let address = address.or(Err(WireError::UnknownKey { what: "length of an address", key: 0 }))?;
+    let address = match *request.client_host_address {
+        [a, b, c, d] => IpAddr::from([a, b, c, d]),
+        _ => match <[u8; 16]>::try_from(&*request.client_host_address) {
+            Ok(octets) => IpAddr::from(octets),
+            Err(_) => return Err(WireError::UnknownKey { what: "length of an address", key: 0 }),
+        },
+    };
     let (fields, rest) = bytes.split_at(reader.position());
     let proof = match rest {
         _ if principal.token_authenticated => Proof::DelegationToken,

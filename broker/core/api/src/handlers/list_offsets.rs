@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use ottla_peers::{PeerAnswer, PeerError, accepted};
 use ottla_replicas::partition::{Isolation, ListedOffset, OffsetSpec};
-use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, Timestamp};
+use ottla_vocabulary::{Duration, LeaderEpoch, NodeId, Offset, PartitionIndex, Timestamp};
 use ottla_waiting::{MaybeReady, before};
 use ottla_wire::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_wire::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
@@ -40,19 +40,29 @@ pub(crate) fn handle<'a>(apis: &Arc<Apis>, context: &Context<'a>, request: &List
         let mut seen = BTreeSet::new();
         let duplicates: BTreeSet<i32> =
             topic.partitions.iter().map(|one| one.partition_index).filter(|index| !seen.insert(*index)).collect();
-        let partitions = topic.partitions.iter().map(|one| (one.partition_index, one));
-        let mut work = TopicWork::of(topic.name, known, partitions, |found, index, one| {
-            let spec = spec_of(context.version(), one.timestamp)?;
-            let is_search = matches!(spec, OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp);
-            if is_search && !duplicates.contains(&index.0) && !searched.insert((found.id, index)) {
-                return Err(ErrorCode::InvalidRequest);
-            }
-            Ok((LeaderEpoch(one.current_leader_epoch), spec, one.timestamp))
+        let partitions = topic.partitions.iter().map(|partition| {
+            let index = PartitionIndex(partition.partition_index);
+            let question = if duplicates.contains(&partition.partition_index) {
+                Err(ErrorCode::InvalidRequest)
+            } else {
+                known.and_then(|found| {
+                    topics::has_partition(found, index)?;
+                    let spec = spec_of(context.version(), partition.timestamp)?;
+                    let is_search = matches!(spec, OffsetSpec::Time(_) | OffsetSpec::MaxTimestamp);
+                    if is_search && !searched.insert((found.id, index)) {
+                        return Err(ErrorCode::InvalidRequest);
+                    }
+                    Ok((LeaderEpoch(partition.current_leader_epoch), spec, partition.timestamp))
+                })
+            };
+            PartitionWork { index, work: question }
         });
-        for partition in work.partitions.iter_mut().filter(|one| duplicates.contains(&one.index.0)) {
-            partition.work = Err(ErrorCode::InvalidRequest);
-        }
-        topics.push(work);
+        let partitions = partitions.collect();
+        topics.push(TopicWork {
+            name: topic.name.clone(),
+            id: known.map(|found| found.id).unwrap_or_default(),
+            partitions,
+        });
     }
     // Kafka's followers need the log's end, and the high watermark may wait for them. As in Kafka, it takes no further right.
     let is_consumer = NodeId(request.replica_id) == NodeId::NONE;

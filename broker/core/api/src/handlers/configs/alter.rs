@@ -19,7 +19,11 @@ use ottla_metadata::image::{Resource, ResourceType, Settings};
 use ottla_wire::alter_configs_request::AlterableConfig as WholeConfig;
 use ottla_wire::alter_configs_response::AlterConfigsResourceResponse;
 use ottla_wire::incremental_alter_configs_request::AlterableConfig;
-use ottla_wire::{AlterConfigsRequest, AlterConfigsResponse, ApiKey, Array, ErrorCode, IncrementalAlterConfigsRequest};
+use ottla_wire::incremental_alter_configs_response::AlterConfigsResourceResponse as IncrementalResourceResponse;
+use ottla_wire::{
+    AlterConfigsRequest, AlterConfigsResponse, ApiKey, Array, ErrorCode, IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse,
+};
 
 use super::{check_right, loggers};
 use crate::call::{Context, Decided, Encoded, Failure, Head, Operation, error_fields};
@@ -279,17 +283,20 @@ pub(crate) fn encode(
 ) -> Result<Encoded, Failure> {
     let refused = refused.iter().map(|(resource, refusal)| (resource, Some(refusal)));
     let all = tried.iter().map(|(resource, result)| (resource, result.as_ref().err())).chain(refused);
-    let responses = all.map(|(resource, refusal)| {
-        let (error_code, error_message) = error_fields(refusal);
-        let (resource_type, resource_name) = (resource.kind.0, resource.name.as_str().into());
-        AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
+    let throttle_time_ms = head.throttle();
+    let results = all.map(|(resource, refusal)| {
+        let (code, message) = error_fields(refusal);
+        (code, message, resource.kind.0, Cow::Borrowed(resource.name.as_str()))
     });
-    let response = AlterConfigsResponse { throttle_time_ms: head.throttle(), responses: responses.collect() };
-    head.encode_in(&response, response_version(head))
-}
-
-/// Returns the version of AlterConfigs whose response is encoded like the one for `head`. Both APIs have the same fields,
-/// and IncrementalAlterConfigs is one version behind.
-pub(crate) fn response_version(head: Head) -> i16 {
-    head.version + i16::from(head.api == ApiKey::IncrementalAlterConfigs)
+    if head.api == ApiKey::AlterConfigs {
+        let responses = results.map(|(error_code, error_message, resource_type, resource_name)| {
+            AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
+        });
+        head.encode(&AlterConfigsResponse { throttle_time_ms, responses: responses.collect() })
+    } else {
+        let responses = results.map(|(error_code, error_message, resource_type, resource_name)| {
+            IncrementalResourceResponse { error_code, error_message, resource_type, resource_name }
+        });
+        head.encode(&IncrementalAlterConfigsResponse { throttle_time_ms, responses: responses.collect() })
+    }
 }

@@ -134,8 +134,9 @@ pub(crate) fn may(context: &Context<'_>, operation: Operation, group: &str) -> R
 
 /// Returns whether the peer may describe all topics. Each is checked, so that a policy is asked about them in one round.
 fn may_describe_all(context: &Context<'_>, topics: impl IntoIterator<Item = impl AsRef<str>>) -> bool {
-    topics.into_iter().filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic.as_ref()))).count()
-        == 0
+    let denied =
+        topics.into_iter().filter(|topic| !context.allows(Operation::Describe, Resource::Topic(topic.as_ref())));
+    denied.count() == 0
 }
 
 /// Checks that `group.version` and `group.coordinator.rebalance.protocols` enable consumer groups.

@@ -22,11 +22,11 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &InitProd
     }
     // An idempotent producer always gets a new id, even if it already has one.
     let checked = if may_write(context) { resumes(request) } else { Err(ErrorCode::ClusterAuthorizationFailed) };
-    let answer =
+    let respond =
         |context: &Context<'_>, id: Result<ProducerId, _>| answer(context, id.map(|id| Producer::new(id.0, 0)));
     match checked.map_or_else(|code| MaybeReady::Now(Err(code)), |_| apis.node.producer_ids.next()) {
-        MaybeReady::Now(id) => answer(context, id).map(now),
-        MaybeReady::Later(id) => Ok(apis.answer_later(context, id, answer)),
+        MaybeReady::Now(id) => respond(context, id).map(now),
+        MaybeReady::Later(id) => Ok(apis.answer_later(context, id, respond)),
     }
 }
 
