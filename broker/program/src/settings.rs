@@ -238,7 +238,7 @@ mod tests {
     use clap::Parser;
 
     fn options(arguments: &[&str]) -> Serve {
-        crate::options::Options::try_parse_from([&["ottla-broker"], arguments].concat()).unwrap().serve
+        Options::try_parse_from([&["ottla-broker"], arguments].concat()).unwrap().serve
     }
 
     #[test]

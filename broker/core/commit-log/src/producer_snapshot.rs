@@ -157,6 +157,11 @@ fn array_at<const N: usize>(bytes: &[u8; ENTRY_BYTES], at: usize) -> [u8; N] {
 mod tests {
     use super::*;
 
+    fn producer(epoch: i16, coordinator_epoch: i32, time: i64, batches: Vec<RememberedBatch>) -> ProducerEntry {
+        let (epoch, last_timestamp) = (ProducerEpoch(epoch), Timestamp(time));
+        ProducerEntry { epoch, coordinator_epoch, last_timestamp, arrived: None, transaction_start: None, batches }
+    }
+
     #[test]
     fn earlier_batches_precede_the_entry_that_kafka_writes_and_never_outlive_it() {
         let snapshot = |times: &[i64]| {
@@ -166,9 +171,7 @@ mod tests {
                 offset_delta: 0,
                 timestamp: Timestamp(*time),
             });
-            let mut entry = ProducerEntry::from_snapshot(ProducerEpoch(2), 5, Timestamp(7), None, None);
-            entry.batches = batches.collect();
-            ProducerState::from_entries(Offset(5), [(ProducerId(3), entry)])
+            ProducerState::from_entries(Offset(5), [(ProducerId(3), producer(2, 5, 7, batches.collect()))])
         };
         let bytes = render(&snapshot(&[1, 9, 3, 8, 7]));
         assert!(bytes.ends_with(&render(&snapshot(&[7]))[ENTRIES_AT..]));
@@ -185,8 +188,8 @@ mod tests {
         };
         let open = Some(Offset(90));
         let entries = [
-            (ProducerId(3), ProducerEntry::from_snapshot(ProducerEpoch(2), 5, Timestamp(7), open, Some(batch))),
-            (ProducerId(4), ProducerEntry::from_snapshot(ProducerEpoch(0), -1, Timestamp(8), None, None)),
+            (ProducerId(3), ProducerEntry { transaction_start: open, ..producer(2, 5, 7, vec![batch]) }),
+            (ProducerId(4), producer(0, -1, 8, Vec::new())),
         ];
         let state = ProducerState::from_entries(Offset(110), entries);
         let bytes = render(&state);
