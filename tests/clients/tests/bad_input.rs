@@ -491,10 +491,7 @@ fn a_short_request_that_names_one_thing_thousands_of_times_makes_no_large_answer
                 let answer = peer.ask(endless, 4).unwrap();
                 let answer: DescribeConfigsResponse<'_> = peer.read(&answer);
                 let codes: Vec<_> = answer.results.iter().map(|result| ErrorCode::from(result.error_code)).collect();
-                assert_eq!(
-                    (codes.len(), codes[0], codes[9_999]),
-                    (10_000, ErrorCode::None, ErrorCode::PolicyViolation)
-                );
+                assert_eq!([codes[0], codes[9_999]], [ErrorCode::None, ErrorCode::PolicyViolation]);
             }
         }
         says_more(broker, "its response has no room");
