@@ -42,11 +42,13 @@ const LANES: i32 = 4;
 /// The share of the states in the budget of queues. The leaders of partitions use the rest.
 const STATES_PERCENT: u64 = 30;
 
+type Lane = Batcher<(ShareKey, Request)>;
+
 /// The part of a node that stores the state of share partitions, here or on another node. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct ShareStates {
     pub(crate) host: Arc<Host<HostedShard>>,
-    lanes: Arc<[Arc<Batcher<(ShareKey, Request)>>]>,
+    lanes: Arc<[Arc<Lane>]>,
 }
 
 /// The metrics of the share coordinators of this node.

@@ -21,11 +21,11 @@ pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &Heartbea
         instance: request.group_instance_id.as_deref().map(str::to_owned),
         generation: request.generation_id,
     };
-    apis.call_group(context, &group, Request::Heartbeat(who), answer)
+    apis.call_group(context, &group, Request::Heartbeat(who), |context, reply| answer(context, &reply))
 }
 
-fn answer(context: &Context<'_>, reply: GroupReply) -> Result<Encoded, Failure> {
-    let code = match reply {
+fn answer(context: &Context<'_>, reply: &GroupReply) -> Result<Encoded, Failure> {
+    let code = match *reply {
         // As in Kafka, members are assumed to be alive while the coordinator is loading.
         Err(ErrorCode::CoordinatorLoadInProgress) => ErrorCode::None,
         Ok(Reply::Heartbeat(code)) | Err(code) => code,

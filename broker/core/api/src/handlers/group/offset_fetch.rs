@@ -196,7 +196,8 @@ fn all_results(context: &Context<'_>, offsets: Vec<(Partition, Fetched)>) -> Vec
             _ if BY_ID <= context.version() && id.is_none() => {}
             Some(last) if last.name == name => last.partitions.push(result),
             _ => {
-                topics.push(TopicResult { name: name.to_owned(), id: id.unwrap_or_default(), partitions: vec![result] })
+                let id = id.unwrap_or_default();
+                topics.push(TopicResult { name: name.to_owned(), id, partitions: vec![result] });
             }
         }
     }
