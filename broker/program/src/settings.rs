@@ -238,7 +238,7 @@ mod tests {
     use clap::Parser;
 
     fn options(arguments: &[&str]) -> Serve {
-        Options::try_parse_from([&["ottla-broker"], arguments].concat()).unwrap().serve
+        options::Options::try_parse_from([&["ottla-broker"], arguments].concat()).unwrap().serve
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::call::{Answered, Apis, Context, Encoded, Failure, Operation, now};
 
 pub(crate) fn handle(apis: &Arc<Apis>, context: &Context<'_>, request: &HeartbeatRequest<'_>) -> Answered {
     if let Err(code) = may(context, Operation::Read, &request.group_id) {
-        return answer(context, Err(code)).map(now);
+        return answer(context, &Err(code)).map(now);
     }
     let group = GroupId::new(&request.group_id);
     let who = Identity {
