@@ -10,6 +10,7 @@
 pub mod fault;
 pub mod files;
 pub mod image;
+mod names;
 
 pub use fault::{DishonestSyncs, Fault, Refusal};
 pub use files::SimulatedDisk;

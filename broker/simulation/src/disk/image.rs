@@ -4,11 +4,11 @@
 //! removing are durable once the folder is synced. `Image::after_power_loss` chooses which pending changes survive.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound::{Excluded, Unbounded};
 use std::path::{Path, PathBuf};
 
 use ottla_vocabulary::Timestamp;
 
+use super::names::Names;
 use crate::random::Random;
 
 /// Identifies a file's content independently of its name.
@@ -17,8 +17,8 @@ pub(crate) type Inode = u64;
 /// All names and contents.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Image {
-    names: BTreeMap<PathBuf, Name>,
-    durable_names: BTreeMap<PathBuf, Name>,
+    names: Names,
+    durable_names: Names,
     /// The name changes that are not durable yet, in order.
     waiting: Vec<NameChange>,
     contents: BTreeMap<Inode, Content>,
@@ -71,15 +71,12 @@ impl NameChange {
         }
     }
 
-    fn apply(&self, names: &mut BTreeMap<PathBuf, Name>) {
+    fn apply(&self, names: &mut Names) {
         match self {
-            NameChange::Set { path, name } => {
-                names.insert(path.clone(), *name);
-            }
-            NameChange::Remove { path } => subtree(names, path).iter().for_each(|name| _ = names.remove(name)),
+            NameChange::Set { path, name } => names.insert(path.clone(), *name),
+            NameChange::Remove { path } => drop(names.remove_subtree(path)),
             NameChange::Rename { from, to } => {
-                for old in subtree(names, from) {
-                    let Some(name) = names.remove(&old) else { continue };
+                for (old, name) in names.remove_subtree(from) {
                     let rest = old.strip_prefix(from).unwrap_or(Path::new(""));
                     let new = if rest.as_os_str().is_empty() { to.clone() } else { to.join(rest) };
                     names.insert(new, name);
@@ -101,11 +98,6 @@ fn is_child(path: &Path, folder: &Path) -> bool {
     relative(path, folder).is_some_and(|rest| !rest.is_empty() && !rest.contains(&b'/'))
 }
 
-/// Returns a path and all paths below it, which follow it directly in the order of paths.
-fn subtree(names: &BTreeMap<PathBuf, Name>, root: &Path) -> Vec<PathBuf> {
-    names.range(root.to_owned()..).map(|(path, _)| path).take_while(|path| path.starts_with(root)).cloned().collect()
-}
-
 impl ContentChange {
     fn apply(&self, bytes: &mut Vec<u8>) {
         match self {
@@ -124,12 +116,13 @@ impl ContentChange {
 impl Image {
     /// Returns an image with only the root folder.
     pub(crate) fn empty() -> Image {
-        let names = BTreeMap::from([(PathBuf::from("/"), Name::Folder)]);
+        let mut names = Names::default();
+        names.insert(PathBuf::from("/"), Name::Folder);
         Image { durable_names: names.clone(), names, ..Image::default() }
     }
 
     pub(crate) fn name(&self, path: &Path) -> Option<Name> {
-        self.names.get(path).copied()
+        self.names.get(path)
     }
 
     /// Returns the inode of a file.
@@ -141,9 +134,7 @@ impl Image {
     }
 
     pub(crate) fn names_in(&self, folder: &Path) -> impl Iterator<Item = (&Path, Name)> {
-        let later = self.names.range((Excluded(folder.to_owned()), Unbounded));
-        let within = later.take_while(move |(path, _)| relative(path, folder).is_some());
-        within.filter(move |(path, _)| is_child(path, folder)).map(|(path, name)| (path.as_path(), *name))
+        self.names.subtree(folder).filter(move |(path, _)| is_child(path, folder))
     }
 
     pub(crate) fn length(&self, inode: Inode) -> u64 {
@@ -168,11 +159,11 @@ impl Image {
 
     /// Returns the total size of all linked files.
     pub(crate) fn used(&self) -> u64 {
-        self.names.values().map(|name| if let Name::File(inode) = name { self.length(*inode) } else { 0 }).sum()
+        self.names.iter().filter_map(|(_, name)| inode_of(name)).map(|inode| self.length(inode)).sum()
     }
 
     pub(crate) fn create_folder(&mut self, path: &Path) {
-        let mut missing: Vec<&Path> = path.ancestors().filter(|above| !self.names.contains_key(*above)).collect();
+        let mut missing: Vec<&Path> = path.ancestors().filter(|above| self.name(above).is_none()).collect();
         missing.reverse();
         for folder in missing {
             self.change_names(NameChange::Set { path: folder.to_owned(), name: Name::Folder });
@@ -272,7 +263,7 @@ impl Image {
     pub(crate) fn after_power_loss(&self, random: &mut Random) -> Image {
         let mut after = Image { next_inode: self.next_inode, ..Image::default() };
         after.names = self.surviving_names(random);
-        let referenced: BTreeSet<Inode> = after.names.values().filter_map(|name| inode_of(*name)).collect();
+        let referenced: BTreeSet<Inode> = after.names.iter().filter_map(|(_, name)| inode_of(name)).collect();
         // Some disks write sectors of 512 bytes, others of 4 KiB, and file systems write pages.
         let sector = if random.percent(50) { 512 } else { 4096 };
         let kept_percent = [0, 10, 50, 90, 100][random.index(5)];
@@ -287,7 +278,7 @@ impl Image {
         after
     }
 
-    fn surviving_names(&self, random: &mut Random) -> BTreeMap<PathBuf, Name> {
+    fn surviving_names(&self, random: &mut Random) -> Names {
         let mut names = self.durable_names.clone();
         let is_moved = |change: &NameChange| match change {
             NameChange::Rename { from: path, .. } | NameChange::Remove { path } => {
@@ -309,11 +300,13 @@ impl Image {
             }
         }
         // The contents of a lost folder are lost too.
-        let all = names.clone();
-        names.retain(|path, _| {
-            path.ancestors().skip(1).all(|above| above.parent().is_none() || all.contains_key(above))
-        });
-        names
+        let mut reachable = Names::default();
+        for (path, name) in names.iter() {
+            if path.parent().is_none_or(|folder| folder.parent().is_none() || reachable.get(folder).is_some()) {
+                reachable.insert(path.to_owned(), name);
+            }
+        }
+        reachable
     }
 
     fn change_names(&mut self, change: NameChange) {
