@@ -62,7 +62,7 @@ impl Lanes {
         for binary in binaries {
             let path = binary.prefix();
             let is_core = cores.iter().any(|core| core.directory == binary.directory);
-            let Some((mut job, needs)) = selection.job(binary, |test| !is_core || !test.needs.is_empty())? else {
+            let Some((mut job, needs)) = selection.job(binary, |test| !is_core || !test.mark.needs.is_empty())? else {
                 continue;
             };
             if needs.contains(&Need::Kubernetes) {
@@ -89,7 +89,7 @@ impl Lane {
     pub fn of_cores(binaries: &[Binary], selection: &mut Selection) -> Result<Lane> {
         let lane = Lane::default();
         for binary in binaries {
-            if let Some((job, _)) = selection.job(binary.clone(), |test| test.needs.is_empty())? {
+            if let Some((job, _)) = selection.job(binary.clone(), |test| test.mark.needs.is_empty())? {
                 lane.push(job);
             }
         }

@@ -1,7 +1,7 @@
 //! Lists the tests of a binary that belong to a tier.
 //!
-//! A test that is marked `#[ignore = "needs java, openssl"]` or `#[ignore = "in the full tier"]` belongs to one. The mark only
-//! keeps plain `cargo test` from running it. Tests that are ignored for another reason are measurements, or part of a long run.
+//! A test that is marked `#[ignore = "needs java, openssl"]` or `#[ignore = "in the full tier"]` belongs to one, and plain
+//! `cargo test` skips it. Tests that are ignored for another reason are measurements, or part of a long run.
 
 use std::process::Command;
 
@@ -9,6 +9,7 @@ use anyhow::{Context, Result};
 
 use super::binaries::Binary;
 use super::needs::Need;
+use super::tiers::Tier;
 use crate::program;
 
 /// A test.
@@ -16,7 +17,16 @@ use crate::program;
 pub struct Test {
     /// Its name, with its modules.
     pub name: String,
-    /// The needs in its mark.
+    /// What its `#[ignore]` says.
+    pub mark: Mark,
+}
+
+/// What a test demands itself, in addition to `tests/tiers.txt`.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Mark {
+    /// The first tier that may run it.
+    pub tier: Tier,
+    /// Its needs.
     pub needs: Vec<Need>,
 }
 
@@ -30,9 +40,9 @@ pub fn tests(binary: &Binary) -> Result<Vec<Test>> {
     let skipped = if ignored.is_empty() { String::new() } else { ask(&[&["--exact"], &ignored[..]].concat())? };
     let mut tests = Vec::new();
     for name in names(&all) {
-        let needs = if ignored.contains(&name) { marked_needs(name, &skipped) } else { Ok(Some(Vec::new())) };
-        let needs = needs.with_context(|| format!("read the mark of {}{name}", binary.prefix()))?;
-        tests.extend(needs.map(|needs| Test { name: name.to_owned(), needs }));
+        let mark = if ignored.contains(&name) { read_mark(name, &skipped) } else { Ok(Some(Mark::default())) };
+        let mark = mark.with_context(|| format!("read the mark of {}{name}", binary.prefix()))?;
+        tests.extend(mark.map(|mark| Test { name: name.to_owned(), mark }));
     }
     Ok(tests)
 }
@@ -42,13 +52,14 @@ fn names(list: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Finds the reason of an ignored test in the output of its binary. Returns `None` if it belongs to no tier.
-fn marked_needs(name: &str, output: &str) -> Result<Option<Vec<Need>>> {
+fn read_mark(name: &str, output: &str) -> Result<Option<Mark>> {
     let line = output.lines().find(|line| line.starts_with(&format!("test {name} ")));
     let (_, reason) = line.and_then(|line| line.split_once("ignored, ")).context("`#[ignore]` must give a reason")?;
     if reason == "in the full tier" {
-        return Ok(Some(Vec::new()));
+        return Ok(Some(Mark { tier: Tier::Full, needs: Vec::new() }));
     }
-    reason.strip_prefix("needs ").map(|needs| needs.split(", ").map(Need::named).collect()).transpose()
+    let Some(needs) = reason.strip_prefix("needs ") else { return Ok(None) };
+    Ok(Some(Mark { tier: Tier::Short, needs: needs.split(", ").map(Need::named).collect::<Result<_>>()? }))
 }
 
 #[cfg(test)]
@@ -60,18 +71,19 @@ mod tests {
         let executable = std::env::current_exe().unwrap();
         let binary = Binary { package: String::new(), target: String::new(), executable, directory: "".into() };
         let found = tests(&binary).unwrap();
-        let needs = |name: &str| found.iter().find(|test| test.name.ends_with(name)).unwrap().needs.clone();
+        let needs = |name: &str| found.iter().find(|test| test.name.ends_with(name)).unwrap().mark.needs.clone();
         assert_eq!(needs("the_marks_of_this_very_binary_are_found"), []);
         assert_eq!(needs("shell_scripts_are_linted"), [Need::Shellcheck]);
     }
 
     #[test]
     fn only_a_reason_that_names_no_need_or_tier_takes_a_test_out_of_the_tiers() {
-        let needs = |reason: &str| marked_needs("a", &format!("test ab ... ignored, x\ntest a ... ignored{reason}\n"));
-        assert_eq!(needs(", needs java, api-server").unwrap(), Some(vec![Need::Java, Need::ApiServer]));
-        assert_eq!(needs(", in the full tier").unwrap(), Some(vec![]));
-        assert_eq!(needs(", a measurement").unwrap(), None);
-        needs(", needs jav").unwrap_err();
-        needs("").unwrap_err();
+        let mark = |reason: &str| read_mark("a", &format!("test ab ... ignored, x\ntest a ... ignored{reason}\n"));
+        let needs = vec![Need::Java, Need::ApiServer];
+        assert_eq!(mark(", needs java, api-server").unwrap(), Some(Mark { tier: Tier::Short, needs }));
+        assert_eq!(mark(", in the full tier").unwrap(), Some(Mark { tier: Tier::Full, needs: vec![] }));
+        assert_eq!(mark(", a measurement").unwrap(), None);
+        mark(", needs jav").unwrap_err();
+        mark("").unwrap_err();
     }
 }

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 
 use super::binaries::Binary;
 use super::job::Job;
-use super::listing::{self, Test};
+use super::listing::{self, Mark, Test};
 use super::needs::Need;
 use super::report::Report;
 use super::tiers::{self, Tier, Tiers};
@@ -57,7 +57,7 @@ impl<'r> Selection<'r> {
 
     /// Provides the needs that are known before the tests are compiled.
     pub fn provide_early(&mut self) {
-        let wanted = self.tiers.prefixes().filter(|prefix| self.is_wanted(prefix));
+        let wanted = self.tiers.prefixes().filter(|prefix| self.is_wanted(prefix, Tier::Short));
         for need in BTreeSet::from_iter(wanted.flat_map(|prefix| self.tiers.needs(prefix))) {
             self.has(need);
         }
@@ -67,7 +67,7 @@ impl<'r> Selection<'r> {
     pub fn admits_step(&mut self, name: &str) -> bool {
         let path = format!("step/{name}");
         let ring = name.split('/').next().unwrap_or(name);
-        self.admits(&format!("step/{ring}"), &path, &[])
+        self.admits(&format!("step/{ring}"), &path, &Mark::default())
     }
 
     /// Returns the job that runs those selected tests of a binary that are `due`, if there are any, and their needs.
@@ -75,12 +75,12 @@ impl<'r> Selection<'r> {
         let ring = binary.folder();
         let prefix = binary.prefix();
         let mut tests = listing::tests(&binary)?;
-        tests.retain(|test| due(test) && self.admits(&ring, &format!("{prefix}{}", test.name), &test.needs));
+        tests.retain(|test| due(test) && self.admits(&ring, &format!("{prefix}{}", test.name), &test.mark));
         if tests.is_empty() {
             return Ok(None);
         }
         let listed = tests.iter().flat_map(|test| self.tiers.needs(&format!("{prefix}{}", test.name)));
-        let needs = listed.chain(tests.iter().flat_map(|test| test.needs.clone())).collect();
+        let needs = listed.chain(tests.iter().flat_map(|test| test.mark.needs.clone())).collect();
         let mut job = Job::test(binary);
         job.name = format!("cargo xtask test {prefix}");
         job.arguments = vec!["--include-ignored".to_owned(), "--exact".to_owned()];
@@ -114,13 +114,13 @@ impl<'r> Selection<'r> {
         Some(lines.join("\n"))
     }
 
-    fn admits(&mut self, ring: &str, path: &str, marked: &[Need]) -> bool {
+    fn admits(&mut self, ring: &str, path: &str, mark: &Mark) -> bool {
         self.paths.push(path.to_owned());
-        if !self.is_wanted(path) {
+        if !self.is_wanted(path, mark.tier) {
             return false;
         }
         let mut lacking = self.tiers.needs(path);
-        lacking.extend(marked);
+        lacking.extend(&mark.needs);
         lacking.retain(|&need| !self.has(need));
         if lacking.is_empty() {
             return true;
@@ -131,9 +131,9 @@ impl<'r> Selection<'r> {
         false
     }
 
-    fn is_wanted(&self, path: &str) -> bool {
+    fn is_wanted(&self, path: &str, marked: Tier) -> bool {
         match self.prefixes {
-            [] => self.tiers.tier(path) <= self.tier,
+            [] => self.tiers.tier(path).max(marked) <= self.tier,
             prefixes => prefixes.iter().any(|prefix| path.starts_with(prefix)),
         }
     }
@@ -147,7 +147,7 @@ impl<'r> Selection<'r> {
 mod tests {
     use super::*;
 
-    const PATHS: [&str; 5] = ["a/unit", "a/go", "a/java_1", "a/java_2", "a/variant"];
+    const PATHS: [&str; 6] = ["a/unit", "a/go", "a/java_1", "a/java_2", "a/variant", "a/marked"];
 
     /// Selects on a machine without Java. Returns the tests, the needs that were asked for, and the closing remarks.
     fn select(tier: Tier, prefixes: &[String]) -> (Vec<&'static str>, Vec<Need>, String) {
@@ -160,7 +160,8 @@ mod tests {
         };
         let mut selection = Selection::new(tiers, tier, prefixes, Box::new(provide));
         selection.provide_early();
-        let selected = PATHS.into_iter().filter(|path| selection.admits("a", path, &[])).collect();
+        let mark = |path: &str| Mark { tier: if path == "a/marked" { Tier::Full } else { Tier::Short }, needs: vec![] };
+        let selected = PATHS.into_iter().filter(|path| selection.admits("a", path, &mark(path))).collect();
         let remarks = selection.left_out().into_iter().chain(selection.unmatched()).collect();
         drop(selection);
         (selected, asked, remarks)
@@ -176,7 +177,7 @@ mod tests {
 
     #[test]
     fn the_full_tier_includes_the_short_one() {
-        assert_eq!(select(Tier::Full, &[]).0, ["a/unit", "a/go", "a/variant"]);
+        assert_eq!(select(Tier::Full, &[]).0, ["a/unit", "a/go", "a/variant", "a/marked"]);
     }
 
     #[test]

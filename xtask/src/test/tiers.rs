@@ -12,8 +12,9 @@ use crate::place;
 pub const FILE: &str = "tests/tiers.txt";
 
 /// A tier includes those before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tier {
+    #[default]
     Short,
     Full,
 }
