@@ -134,7 +134,7 @@ impl Image {
     }
 
     pub(crate) fn names_in(&self, folder: &Path) -> impl Iterator<Item = (&Path, Name)> {
-        self.names.subtree(folder).filter(move |(path, _)| is_child(path, folder))
+        self.names.below(folder).filter(move |(path, _)| is_child(path, folder))
     }
 
     pub(crate) fn length(&self, inode: Inode) -> u64 {
