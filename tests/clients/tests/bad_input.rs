@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use ottla_harness::OttlaBroker;
-use ottla_harness::ottla_broker::resident_bytes;
+use ottla_harness::ottla_broker::{peak_resident_bytes, resident_bytes};
 use ottla_records::batch::BatchHeader;
 use ottla_records::{Attributes, BatchBuilder, BatchOptions, Codec, Compression, HEADER_BYTES};
 use ottla_test_clients::Peer;
@@ -23,7 +23,7 @@ const END_MAX: Duration = Duration::from_secs(10);
 /// How long the bystander may wait for one write and one read during an attack on a busy machine.
 const ROUND_MAX: Duration = Duration::from_secs(3);
 /// The allowed growth of peak memory over all attacks of a test: a few connections' buffers and heap pages.
-const GROWTH_MAX: u64 = 48 << 20;
+const GROWTH_MAX: u64 = 36 << 20;
 const MEBIBYTE: usize = 1 << 20;
 
 /// A broker, and a client of it that writes and reads all the time.
@@ -36,7 +36,8 @@ impl Stage {
     /// Runs the attack beside an ordinary client, and checks the broker's log and memory.
     fn survives(attack: impl FnOnce(&OttlaBroker)) {
         let folder = tempfile::tempdir().unwrap();
-        let broker = OttlaBroker::start(folder.path(), &[]).unwrap();
+        // Each heap keeps its own peak, and by default their number depends on the machine.
+        let broker = OttlaBroker::start_with_variables(folder.path(), &[], &[("MALLOC_ARENA_MAX", "1")]).unwrap();
         let stage = Stage { broker, _folder: folder };
         let mut peer = Peer::connect(&stage.broker.bootstrap).unwrap();
         // Its records have old timestamps, and a slow run lasts until retention is first checked.
@@ -52,7 +53,7 @@ impl Stage {
             over.store(true, Ordering::Relaxed);
             let rounds = bystander.join().unwrap();
             ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-            let peak = peak_bytes(stage.broker.process.id());
+            let peak = peak_resident_bytes(stage.broker.process.id()).unwrap();
             assert!(rounds > 20, "the bystander made {rounds} rounds only");
             assert!(peak < before + GROWTH_MAX, "memory grew from {before} to {peak} bytes");
         });
@@ -65,13 +66,6 @@ impl Stage {
 
 fn lines_with(log: &str, word: &str) -> String {
     log.lines().filter(|line| line.contains(word)).take(50).collect::<Vec<_>>().join("\n")
-}
-
-/// Returns the peak resident memory.
-fn peak_bytes(process_id: u32) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{process_id}/status")).unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
-    line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() * 1024
 }
 
 fn wait_until(mut reached: impl FnMut() -> bool) {

@@ -40,6 +40,11 @@ impl OttlaBroker {
     /// # Errors
     /// When the binary is missing or refuses to start; with the end of its log.
     pub fn start(folder: &Path, arguments: &[&str]) -> Result<OttlaBroker> {
+        OttlaBroker::start_with_variables(folder, arguments, &[])
+    }
+
+    /// Like [`OttlaBroker::start`], with these environment variables.
+    pub fn start_with_variables(folder: &Path, arguments: &[&str], variables: &[(&str, &str)]) -> Result<OttlaBroker> {
         let [broker, controller, http] = ports::free()?;
         let data = folder.join("data");
         let mut command = Command::new(OttlaBroker::binary()?);
@@ -50,7 +55,8 @@ impl OttlaBroker {
             .args(["--listen", &format!("127.0.0.1:{broker}")])
             .args(["--controller-listen", &format!("127.0.0.1:{controller}")])
             .args(["--metrics", &format!("127.0.0.1:{http}")])
-            .args(arguments);
+            .args(arguments)
+            .envs(variables.iter().copied());
         OttlaBroker::spawn(folder, &mut command, [broker, controller, http], data)
     }
 
