@@ -1,13 +1,15 @@
 //! The files and folders of a simulated disk, by path.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
 use super::image::Name;
 
-/// A map from paths, in which a folder precedes its contents. Its keys are bytes, because `Path` parses both sides in
-/// every comparison, which would take a fifth of a simulation's time.
+/// Maps paths to files and folders. A folder precedes its contents.
+///
+/// The keys are bytes, because `Path` parses both sides in every comparison, which would take a fifth of a simulation's
+/// time. So a path with `//` or `/./` is not found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Names(BTreeMap<Vec<u8>, (PathBuf, Name)>);
 
@@ -38,10 +40,14 @@ impl Names {
 }
 
 fn key(path: &Path) -> &[u8] {
-    let bytes = path.as_os_str().as_encoded_bytes();
-    bytes.strip_suffix(b"/").unwrap_or(bytes)
+    match path.as_os_str().as_encoded_bytes() {
+        [folder @ .., b'/'] if !folder.is_empty() => folder,
+        whole => whole,
+    }
 }
 
-fn keys_below(folder: &Path) -> Range<Vec<u8>> {
-    [key(folder), b"/"].concat()..[key(folder), &[b'/' + 1]].concat()
+/// Returns the bounds of the keys that continue a folder's path with `/`. The byte after that is `0`.
+fn keys_below(folder: &Path) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
+    let folder = key(folder).strip_suffix(b"/").unwrap_or(key(folder));
+    (Bound::Excluded([folder, b"/"].concat()), Bound::Excluded([folder, b"0"].concat()))
 }
