@@ -36,7 +36,7 @@ impl Stage {
     /// Runs the attack beside an ordinary client, and checks the broker's log and memory.
     fn survives(attack: impl FnOnce(&OttlaBroker)) {
         let folder = tempfile::tempdir().unwrap();
-        // Each heap keeps its own peak, and by default their number depends on the machine.
+        // Each malloc arena retains its peak, and by default the number of arenas depends on the machine.
         let broker = OttlaBroker::start_with_variables(folder.path(), &[], &[("MALLOC_ARENA_MAX", "1")]).unwrap();
         let stage = Stage { broker, _folder: folder };
         let mut peer = Peer::connect(&stage.broker.bootstrap).unwrap();

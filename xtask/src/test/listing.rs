@@ -17,14 +17,14 @@ use crate::program;
 pub struct Test {
     /// Its name, with its modules.
     pub name: String,
-    /// What its `#[ignore]` says.
+    /// Its `#[ignore]` mark.
     pub mark: Mark,
 }
 
-/// What a test demands itself, in addition to `tests/tiers.txt`.
+/// The tier and the needs that a test declares, in addition to those in `tests/tiers.txt`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Mark {
-    /// The first tier that may run it.
+    /// The lowest tier that may run it.
     pub tier: Tier,
     /// Its needs.
     pub needs: Vec<Need>,
@@ -51,7 +51,7 @@ fn names(list: &str) -> impl Iterator<Item = &str> {
     list.lines().filter_map(|line| line.strip_suffix(": test"))
 }
 
-/// Finds the reason of an ignored test in the output of its binary. Returns `None` if it belongs to no tier.
+/// Reads the mark of an ignored test from the output of its binary. Returns `None` if it belongs to no tier.
 fn read_mark(name: &str, output: &str) -> Result<Option<Mark>> {
     let line = output.lines().find(|line| line.starts_with(&format!("test {name} ")));
     let (_, reason) = line.and_then(|line| line.split_once("ignored, ")).context("`#[ignore]` must give a reason")?;
