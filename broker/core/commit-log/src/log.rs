@@ -63,6 +63,8 @@ pub struct Log {
     /// Whether the next flush must write the epoch file.
     pub(crate) are_epochs_unwritten: bool,
     pub(crate) producers: ProducerState,
+    /// The log end when the producers were last loaded. A snapshot does not say which of its markers are uncommitted.
+    pub(crate) producers_loaded_at: Offset,
     /// The number of producers that were forgotten to free memory, and that a recovery would load again.
     pub(crate) forgotten_producers: usize,
     /// The offsets of the producer snapshots on disk, in ascending order.

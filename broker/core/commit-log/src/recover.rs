@@ -113,6 +113,7 @@ impl Log {
             epochs: EpochHistory::default(),
             are_epochs_unwritten: false,
             producers: ProducerState::default(),
+            producers_loaded_at: Offset::ZERO,
             forgotten_producers: 0,
             snapshots: contents.snapshots,
             resume_points: contents.resume_points,
@@ -141,6 +142,7 @@ impl Log {
             log.forget_cached(0)?;
         }
         let recovery = log.load(checkpointed, now, report)?;
+        log.producers_loaded_at = log.log_end;
         log.load_compacted(contents.has_removals, checkpointed.cleaned, now.wall)?;
         if had_failed {
             log.files.remove(&log.folder.join(SYNC_FAILED))?;

@@ -36,6 +36,7 @@ fn the_seeds_of_rare_cases_pass() {
     tally(100_284); // a fenced follower misses a DeleteRecords, and is unfenced before its next fetch
     tally(200_689); // the store loses the index of a record whose timestamp is in the future
     tally(201_119); // a hanging sync ends, and the leader commits and compacts a batch at once
+    tally(2_709_232); // a reopened log has an uncommitted marker when its cleaner runs, and then loses that marker
     tally(117_885_768_501_412); // a commit reaches a deposed coordinator, which has completed the one before
     tally(117_885_768_502_827); // retention is lifted after a starting broker has caught up
     tally(117_886_246_132_187); // a replica moves to another directory between an offloaded transaction and its abort

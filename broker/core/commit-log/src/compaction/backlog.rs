@@ -70,7 +70,7 @@ impl Log {
         };
         let first_dirty = self.cleaned.max(self.log_start);
         let first = self.segment_of(first_dirty);
-        let stable = self.segment_of(bound.min(self.recovery_point).min(self.last_stable_offset()));
+        let stable = self.segment_of(bound.min(self.recovery_point).min(self.cleanable_end()));
         let mut end = first;
         while end < stable && self.has_aged(end, settings.lag_min_ms, wall)? {
             end += 1;
@@ -90,6 +90,15 @@ impl Log {
         };
         backlog.is_due = 0 < backlog.dirty_bytes && (0 < delay_ms || settings.dirty_ratio_min < backlog.dirty_ratio());
         Ok(backlog)
+    }
+
+    /// Returns the offset before which no truncation can make a transaction open again. The cleaner would otherwise
+    /// replace a value by one that consumers cannot read yet.
+    fn cleanable_end(&self) -> Offset {
+        if self.high_watermark < self.producers_loaded_at.min(self.log_end) {
+            return self.log_start;
+        }
+        self.last_stable_offset()
     }
 
     /// Returns whether all records of a segment are at least `lag_ms` old.

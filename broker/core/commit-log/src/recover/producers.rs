@@ -37,6 +37,7 @@ impl Log {
             self.replay_segment(index, end)?;
         }
         self.producers.skip_to(end);
+        self.producers_loaded_at = end;
         self.expire_producers(now.wall);
         self.producers.on_high_watermark(self.high_watermark);
         Ok(())

@@ -284,6 +284,24 @@ fn cutting_a_marker_off_the_active_segment_interrupts_a_pass() {
 }
 
 #[test]
+fn a_reopened_log_is_not_compacted_by_an_uncommitted_marker() {
+    let mut table = Table::new(settings());
+    table.put(Anonymous, "a=1");
+    table.put(Transactional(1), "a=2");
+    table.roll();
+    table.end(1, true, true);
+    table.roll();
+    table.log.flush().unwrap();
+    table.checkpoint();
+    let mut table = table.reopen(&table.disk.after_kill(1)).unwrap();
+    table.log.flush().unwrap();
+    table.log.advance_high_watermark(Offset(2));
+    assert!(table.begin().is_none(), "a truncation would leave the key without a visible value");
+    table.settle();
+    assert!(table.begin().is_some());
+}
+
+#[test]
 fn records_that_follow_a_truncation_are_dirty_even_after_a_crash() {
     let mut table = Table::new(settings());
     table.put(Anonymous, "a=1 | b=1 | c=1");
