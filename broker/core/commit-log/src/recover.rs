@@ -134,9 +134,7 @@ impl Log {
             unfinished_output: None,
             unreadable: None,
         };
-        if log.segments.is_empty() {
-            log.create_first_segment(now)?;
-        }
+        log.ensure_segment(now)?;
         let had_failed = log.files.facts(&log.folder.join(SYNC_FAILED))?.is_some();
         if had_failed {
             log.forget_cached(0)?;
@@ -156,9 +154,11 @@ impl Log {
         Ok((log, recovery))
     }
 
-    fn create_first_segment(&mut self, now: Now) -> Result<(), FileError> {
-        self.segments = vec![Segment::create(self.place(), self.log_start, now.wall)?];
-        self.note_folder_unsynced();
+    fn ensure_segment(&mut self, now: Now) -> Result<(), FileError> {
+        if self.segments.is_empty() {
+            self.segments = vec![Segment::create(self.place(), self.log_start, now.wall)?];
+            self.note_folder_unsynced();
+        }
         Ok(())
     }
 
