@@ -90,10 +90,11 @@ async fn wide_requests_share_the_memory_and_a_wider_one_gets_an_error() {
         let topics = vec![ListOffsetsTopic { name: "a".into(), partitions: partitions.collect() }].into();
         let mut client = TcpStream::connect(client.peer_addr().unwrap()).await.unwrap();
         ask(&mut client, &ListOffsetsRequest { topics, ..Default::default() }, 7, 1).await;
-        clients.push((client, vec![code.code(); count as usize]));
+        // All clients read at once. The broker may serve a later one first, which keeps the memory until it has read.
+        clients.push((tokio::spawn(async move { hear(&mut client).await }), vec![code.code(); count as usize]));
     }
-    for (mut client, expected) in clients {
-        let frame = hear(&mut client).await;
+    for (heard, expected) in clients {
+        let frame = heard.await.unwrap();
         let topic = read::<ListOffsetsResponse<'_>>(&frame, 7).1.topics.iter().next().unwrap();
         assert!(topic.partitions.iter().map(|partition| partition.error_code).eq(expected));
     }
