@@ -242,7 +242,8 @@ pub(crate) async fn plan(archive: &Archive<'_>, wanted: Option<i64>) -> Result<M
 /// Creates the topics in a cluster without records. Returns warnings.
 async fn begin(admin: &mut Admin, plan: &Manifest, options: &Options) -> Result<Vec<String>> {
     let existing = check_empty(admin, plan).await?;
-    let brokers = admin.cluster().await?.brokers.len();
+    // A broker that is restarting counts, because the topics keep their replicas for good.
+    let brokers = admin.registered_brokers().await?.len();
     // Topics inherit the brokers' defaults, such as their retention.
     let mut warnings = Box::pin(metadata::write_configs(admin, &plan.metadata)).await?;
     if !options.is_annotated {

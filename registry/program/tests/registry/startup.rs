@@ -5,6 +5,7 @@ use std::net::TcpStream;
 
 use ottla_client::{Admin, NewTopic};
 use ottla_harness::ottla_broker::resident_bytes;
+use ottla_test_cluster::{Cluster, Shape};
 use serde_json::{Value, json};
 
 use crate::rig::{Registry, Rig, eventually, schema, urls};
@@ -74,6 +75,26 @@ async fn the_topic_is_not_created_while_most_brokers_are_missing() {
     let registry = rig.spawn(&url, "");
     eventually(async || registry.probe("/ready"), |text| text.contains("waiting for more brokers")).await;
     rig.registry("kafkastore.topic.replication.factor=1").await;
+}
+
+#[tokio::test]
+async fn a_broker_that_is_restarting_gets_a_replica_of_the_topic() {
+    let mut cluster = Cluster::start(Shape::Combined(3)).unwrap();
+    let bootstrap = [cluster.brokers().pop_first().unwrap().1];
+    let restarting = cluster.ids()[2];
+    let count_running = async || {
+        let mut admin = Admin::connect(&bootstrap, Default::default()).await.ok()?;
+        Some(admin.cluster().await.ok()?.brokers.len())
+    };
+    eventually(count_running, |count| *count == Some(3)).await;
+    cluster.kill_node(restarting).unwrap();
+    eventually(count_running, |count| *count == Some(2)).await;
+
+    let [url] = urls("http");
+    let _registry = Registry::spawn(cluster.folder(), &bootstrap[0], &url, "");
+    let mut admin = Admin::connect(&bootstrap, Default::default()).await.unwrap();
+    let topic = eventually(async || admin.topic("_schemas").await.unwrap(), Option::is_some).await.unwrap();
+    assert_eq!(topic.partitions[0].replicas.len(), 3);
 }
 
 #[tokio::test]
