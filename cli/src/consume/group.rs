@@ -132,14 +132,15 @@ impl Goal {
     }
 
     async fn is_reached(&mut self, member: &GroupConsumer) -> Result<bool> {
-        let (own, membership) = (member.assignment(), member.membership());
-        let positions = match own.is_empty() {
-            false => member.positions(),
-            // The other members have all partitions, so their commits count.
-            true if 0 < membership.generation => self.admin.group_offsets(&membership.group).await?,
-            true => return Ok(false),
-        };
-        let mut awaited = self.ends.iter().filter(|(name, _)| own.is_empty() || own.contains(*name));
-        Ok(awaited.all(|(name, end)| positions.get(name).is_some_and(|position| end <= position)))
+        if let Some(is_reached) = member.has_reached(&self.ends) {
+            return Ok(is_reached);
+        }
+        let membership = member.membership();
+        if membership.generation <= 0 {
+            return Ok(false);
+        }
+        // The other members have all partitions, so their commits count.
+        let committed = self.admin.group_offsets(&membership.group).await?;
+        Ok(self.ends.iter().all(|(name, end)| Some(end) <= committed.get(name)))
     }
 }

@@ -13,6 +13,7 @@ pub(crate) mod legacy;
 pub(crate) mod memory;
 pub(crate) mod offsets;
 mod reader;
+mod round;
 pub(crate) mod tail;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -136,6 +137,8 @@ pub struct Consumer {
     positions: Offsets,
     /// The topic to which each position belongs.
     topic_ids: BTreeMap<PartitionName, TopicId>,
+    /// The partition that was read last.
+    latest: PartitionName,
     has_gap: bool,
     edges: FoundEdges,
     memory: Memory,
@@ -237,6 +240,7 @@ impl Consumer {
             starts,
             positions,
             topic_ids,
+            latest: PartitionName::default(),
             has_gap: false,
             edges,
             memory,
@@ -261,6 +265,7 @@ impl Consumer {
         {
             self.topic_ids.insert(progress.partition.clone(), id);
         }
+        self.latest.clone_from(&progress.partition);
         self.positions.insert(progress.partition, progress.next);
         Ok(progress.records)
     }
@@ -319,7 +324,20 @@ impl Consumer {
 
     /// Returns whether all records before these offsets have been received.
     pub fn has_reached(&self, ends: &Offsets) -> bool {
-        ends.iter().all(|(name, end)| self.positions.get(name).is_some_and(|position| end <= position))
+        self.behind(ends).next().is_none()
+    }
+
+    /// Like [`Consumer::has_reached`], but ignores the partitions that this consumer does not read. Returns `None` if it
+    /// reads none.
+    pub(crate) fn has_reached_own(&self, ends: &Offsets) -> Option<bool> {
+        (!self.starts.is_empty()).then(|| !self.behind(ends).any(|name| self.starts.contains_key(name)))
+    }
+
+    /// Returns the partitions that have not reached these offsets. Callers ask after each batch, and partitions arrive in
+    /// order, so the search begins at the latest one.
+    fn behind<'a>(&'a self, ends: &'a Offsets) -> impl Iterator<Item = &'a PartitionName> {
+        let ends = ends.range(self.latest.clone()..).chain(ends.range(..self.latest.clone()));
+        ends.filter(|(name, end)| self.positions.get(*name) < Some(*end)).map(|(name, _)| name)
     }
 }
 

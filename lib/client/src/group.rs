@@ -274,6 +274,12 @@ impl GroupConsumer {
         positions
     }
 
+    /// Returns whether the assigned partitions have been read up to these offsets, or `None` if no partition is assigned.
+    /// [`GroupConsumer::stop_before`] does not affect the result.
+    pub fn has_reached(&self, ends: &Offsets) -> Option<bool> {
+        self.consumer.as_ref()?.has_reached_own(ends)
+    }
+
     /// Returns the assigned partitions, as of the last call of [`GroupConsumer::next`].
     pub fn assignment(&self) -> BTreeSet<PartitionName> {
         self.consumer.as_ref().map(|consumer| consumer.assignment().into_keys().collect()).unwrap_or_default()

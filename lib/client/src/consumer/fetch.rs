@@ -9,7 +9,7 @@ use ottla_wire::{FetchResponse, Records};
 
 use super::batches::Fetched;
 use super::memory::Memory;
-use super::{ConsumerSettings, by_topic, tail};
+use super::{ConsumerSettings, Start, by_topic, tail};
 use crate::admin::members::PartitionName;
 use crate::admin::{check, millis};
 use crate::connection::Connection;
@@ -45,6 +45,19 @@ pub(super) enum Answer {
     Found(Found),
     /// It is the leader, and this replica is nearer to the consumer.
     Nearer(NodeId),
+}
+
+impl Answer {
+    /// Returns whether the answer has batches.
+    pub(super) fn has_records(&self) -> bool {
+        matches!(self, Answer::Found(Found::Batches(fetched)) if !fetched.bytes.is_empty())
+    }
+
+    /// Returns whether the answer has no batches, although the partition ends after this position.
+    pub(super) fn leaves_out(&self, position: Start) -> bool {
+        let (Answer::Found(Found::Batches(fetched)), Start::At(offset)) = (self, position) else { return false };
+        fetched.bytes.is_empty() && Some(offset) < fetched.end
+    }
 }
 
 /// The result for each partition.

@@ -4,6 +4,9 @@
 //! If a leader fails, stops responding or returns no records for a while, the task refreshes the leaders while it keeps
 //! reading from the others. The caller gets an error only if it is permanent or lasts too long.
 //!
+//! A response of Ottla's brokers has records of at most 256 partitions, and each fetch costs time for all that it names. So
+//! if a response leaves out many partitions, the task catches up: it fetches only those, until each has had its turn.
+//!
 //! With a rack, a leader may name a nearer replica. That one is trusted only for records: whenever it fails, returns
 //! nothing for a while, or doubts the position, the leader is asked again.
 
@@ -23,10 +26,10 @@ use super::batches::{BatchReader, Fetched, Part, encoded_bytes, has_gap};
 use super::edges::FoundEdges;
 use super::fetch::{Found, Position};
 use super::memory::{Held, Memory};
-use super::{ConsumerSettings, OffsetQuery, Start, fetch, offsets};
+use super::round::{Answer, Positions, Round, round};
+use super::{ConsumerSettings, OffsetQuery, Start, fetch};
 use crate::admin::members::PartitionName;
 use crate::admin::unanswered;
-use crate::connection::Connection;
 use crate::error::ClientError;
 use crate::leaders::{AGE_MAX, Leaders, QUIET_MAX, SILENCE_MAX, State};
 use crate::metadata::Missing;
@@ -37,8 +40,8 @@ use crate::task;
 /// cannot reach it.
 const RACK_PAUSE: Duration = Duration::from_secs(30);
 
-/// The longest wait for memory after which a fetch is still sent. It names its topic, which may have been recreated.
-const PAUSE_MAX: Duration = Duration::from_millis(200);
+/// The number of left-out partitions from which the task catches up, and the most that one such fetch names.
+const CATCH_UP_PARTITIONS: usize = 1024;
 
 /// The size of the records that a consumer with a pool of memory returns at once, and of the buffer that it keeps.
 const PART_BYTES_MAX: usize = 256 * 1024;
@@ -86,24 +89,8 @@ struct Partition {
     failing: Option<Instant>,
     /// The replica that the leader has named, and when.
     nearer: Option<(NodeId, Instant)>,
-}
-
-/// The partitions of a fetch, each with the epoch of its leader.
-type Positions = BTreeMap<PartitionName, (Position, LeaderEpoch)>;
-
-/// A completed request, with the connection that was lent to it.
-struct Round {
-    leader: NodeId,
-    connection: Connection,
-    answer: Result<Answer, ClientError>,
-    _held: Held,
-}
-
-enum Answer {
-    Offsets(offsets::Answers),
-    Fetched(fetch::Answers),
-    /// Nothing was fetched, because the wait for memory was so long that the topics must be looked up again.
-    Paused,
+    /// Whether the partition waits for its turn while the task catches up.
+    is_left_out: bool,
 }
 
 impl Reader {
@@ -131,6 +118,7 @@ impl Reader {
                     quiet_since,
                     failing,
                     nearer,
+                    is_left_out: false,
                 },
             )
         });
@@ -194,15 +182,20 @@ impl Reader {
     /// Sends a request to each leader or nearer replica that has none in flight.
     async fn call_leaders(&mut self) {
         let mut requests: BTreeMap<NodeId, (BTreeMap<PartitionName, OffsetQuery>, Positions)> = BTreeMap::new();
-        let mut leaderless = Vec::new();
-        for (name, partition) in self.partitions.iter_mut().filter(|(_, partition)| partition.state == State::Ready) {
+        let (mut leaderless, mut catching_up) = (Vec::new(), BTreeSet::new());
+        let ready = self.partitions.iter_mut().filter(|(_, partition)| partition.state == State::Ready);
+        let (left_out, others): (Vec<_>, Vec<_>) = ready.partition(|(_, partition)| partition.is_left_out);
+        for (name, partition) in left_out.into_iter().chain(others) {
             partition.nearer.take_if(|(_, named)| AGE_MAX <= named.elapsed());
             let source = |leader: NodeId| partition.nearer.map_or(leader, |(replica, _)| replica);
             match self.leaders.leader(name) {
                 Ok(leader) if self.leaders.is_lent(source(leader.node)) => {}
+                Ok(leader) if !partition.is_left_out && catching_up.contains(&source(leader.node)) => {}
                 Ok(leader) => {
+                    catching_up.extend(partition.is_left_out.then_some(source(leader.node)));
                     let (edges, positions) = requests.entry(source(leader.node)).or_default();
                     match partition.position {
+                        _ if partition.is_left_out && CATCH_UP_PARTITIONS <= positions.len() => {}
                         Start::Edge(edge) => drop(edges.insert(name.clone(), OffsetQuery::Edge(edge))),
                         Start::At(offset) => {
                             let position = Position { offset, last_epoch: partition.last_epoch };
@@ -277,11 +270,28 @@ impl Reader {
                 {
                     return self.fail(asked, error).await;
                 }
+                self.note_left_out(&asked, &answers);
                 for name in asked {
                     let answer = answers.remove(&name).unwrap_or_else(|| Err(unanswered("Fetch")));
                     self.on_fetched(name, answer).await;
                 }
             }
+        }
+    }
+
+    /// Marks the partitions that a response has left out, if they are many or the task is already catching up. A response
+    /// without records clears the marks, so that partitions which the broker cannot serve do not hold up the others.
+    fn note_left_out(&mut self, asked: &[PartitionName], answers: &fetch::Answers) {
+        let has_records = answers.values().flatten().any(fetch::Answer::has_records);
+        let lacks_records = |name: &PartitionName| {
+            let position = self.partitions[name].position;
+            has_records && matches!(answers.get(name), Some(Ok(answer)) if answer.leaves_out(position))
+        };
+        let lacking: Vec<bool> = asked.iter().map(lacks_records).collect();
+        let are_many = CATCH_UP_PARTITIONS <= lacking.iter().filter(|lacks| **lacks).count();
+        for (name, lacks) in asked.iter().zip(lacking) {
+            let partition = self.partition(name);
+            partition.is_left_out = lacks && (are_many || partition.is_left_out);
         }
     }
 
@@ -437,7 +447,7 @@ impl Reader {
             let is_final = !error.is_retriable();
             let retry_timeout = self.settings.retry_timeout;
             let partition = self.partition(&name);
-            (partition.nearer, partition.state) = (None, State::Failed);
+            (partition.nearer, partition.state, partition.is_left_out) = (None, State::Failed, false);
             let since = *partition.failing.get_or_insert_with(Instant::now);
             if is_final || retry_timeout <= since.elapsed() {
                 partition.failing = None;
@@ -457,33 +467,4 @@ impl Reader {
     fn partition(&mut self, name: &PartitionName) -> &mut Partition {
         self.partitions.get_mut(name).expect("partitions neither come nor go")
     }
-}
-
-/// Asks a leader for the offsets of these edges or, if there are none, for records.
-async fn round(
-    leader: NodeId,
-    mut connection: Connection,
-    edges: BTreeMap<PartitionName, OffsetQuery>,
-    positions: Positions,
-    settings: ConsumerSettings,
-    turn: usize,
-    memory: Memory,
-) -> Round {
-    connection.wait_until_unmuted(settings.retry_timeout).await;
-    let mut held = Held::default();
-    let answer = if edges.is_empty() {
-        let since = Instant::now();
-        memory.room().await;
-        if memory.is_pooled() && PAUSE_MAX < since.elapsed() {
-            return Round { leader, connection, answer: Ok(Answer::Paused), _held: held };
-        }
-        let mut answers = fetch::call(&mut connection, &positions, &settings, turn, &memory).await;
-        if let Ok(answers) = &mut answers {
-            held = memory.admit(answers);
-        }
-        answers.map(Answer::Fetched)
-    } else {
-        offsets::call(&mut connection, &edges, settings.isolation).await.map(Answer::Offsets)
-    };
-    Round { leader, connection, answer, _held: held }
 }

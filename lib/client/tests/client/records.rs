@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use crate::proxy::Proxy;
@@ -210,7 +211,7 @@ async fn a_shared_producer_does_not_need_a_request_for_each_bad_record() {
     let outcomes = producer.send("flights", records.collect()).unwrap().outcomes().await;
     let offsets = outcomes.iter().map(|outcome| outcome.as_ref().ok().map(|written| written.offset.unwrap().0));
     assert!(offsets.eq((0..600).map(|number| (number % 2 == 0).then_some(number / 2))), "{outcomes:?}");
-    let requests = traffic.produces.count.load(std::sync::atomic::Ordering::Relaxed);
+    let requests = traffic.produces.count.load(Relaxed);
     assert!((2..100).contains(&requests), "{requests}");
 }
 
@@ -402,4 +403,37 @@ async fn a_refetch_keeps_an_end_that_was_looked_up_but_not_returned_yet() {
         records.extend(next(&mut consumer).await.unwrap());
     }
     assert_eq!(Vec::from_iter(records.iter().map(|record| record.offset)), [Offset(1)]);
+}
+
+#[tokio::test]
+async fn a_consumer_that_catches_up_serves_all_partitions_and_does_not_name_them_in_each_fetch() {
+    const PARTITIONS: i32 = 2_000;
+    /// The size of a request that names them all.
+    const WHOLE_BYTES: u64 = 33 * PARTITIONS as u64;
+    let (_folder, _broker, bootstrap) = broker(&[]);
+    let topic = NewTopic { name: "wide".to_owned(), partitions: Some(PARTITIONS), ..NewTopic::default() };
+    Admin::connect(&bootstrap, Default::default()).await.unwrap().create_topic(&topic).await.unwrap();
+    let sent = Vec::from_iter((0..PARTITIONS).map(|index| NewRecord { partition: Some(index), ..record(None, "x") }));
+    let mut producer = Producer::connect(&bootstrap, Default::default()).await.unwrap();
+    producer.send("wide", &sent).await.unwrap();
+
+    // With a shorter wait, a slow disk could cause an empty response, which ends the catching up.
+    let fetch_wait_max = Duration::from_secs(20);
+    let settings = ConsumerSettings { fetch_bytes_max: 8 << 10, fetch_wait_max, ..ConsumerSettings::default() };
+    let traffic = Arc::clone(&settings.connection.traffic);
+    let ends: Offsets = (0..PARTITIONS).map(|index| (("wide".to_owned(), index), Offset(1))).collect();
+    let starts = ends.keys().map(|name| (name.clone(), Start::At(Offset::ZERO))).collect();
+    let (mut consumer, mut read) = (Consumer::start(&bootstrap, &settings, starts), Vec::new());
+    while !consumer.has_reached(&ends) {
+        let partitions = Vec::from_iter(next(&mut consumer).await.unwrap().iter().map(|record| record.partition));
+        // The first partition gets another record, which must not overtake the first record of any other.
+        if read.is_empty() {
+            producer.send("wide", &[NewRecord { partition: Some(partitions[0]), ..record(None, "y") }]).await.unwrap();
+        }
+        read.extend(partitions);
+    }
+    read.sort_unstable();
+    assert_eq!(read, Vec::from_iter(0..PARTITIONS));
+    let [fetches, bytes] = [&traffic.fetches.count, &traffic.sent_bytes].map(|count| count.load(Relaxed));
+    assert!(bytes < fetches * WHOLE_BYTES, "{fetches} fetches had {bytes} bytes");
 }
