@@ -40,7 +40,7 @@ use crate::task;
 /// cannot reach it.
 const RACK_PAUSE: Duration = Duration::from_secs(30);
 
-/// The number of left-out partitions from which the task catches up, and the most that one such fetch names.
+/// If a response leaves out this many partitions, the task fetches only those, and at most this many at a time.
 const CATCH_UP_PARTITIONS: usize = 1024;
 
 /// The size of the records that a consumer with a pool of memory returns at once, and of the buffer that it keeps.
@@ -89,7 +89,7 @@ struct Partition {
     failing: Option<Instant>,
     /// The replica that the leader has named, and when.
     nearer: Option<(NodeId, Instant)>,
-    /// Whether the partition waits for its turn while the task catches up.
+    /// Whether an earlier response had no room for this partition's records. Such partitions are fetched first.
     is_left_out: bool,
 }
 

@@ -27,7 +27,7 @@ pub(super) struct Round {
     _held: Held,
 }
 
-/// What a request has found.
+/// The result of a request.
 pub(super) enum Answer {
     Offsets(offsets::Answers),
     Fetched(fetch::Answers),
